@@ -2,6 +2,7 @@
 
 import atexit
 import gc
+import hashlib
 import os
 import shutil
 import socket
@@ -28,9 +29,11 @@ from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import FlowConfig, MergeConfig
+from lrtl.train.metrics import TIMINGS
 from lrtl.train.motions import held
 from lrtl.train.runs import save_run, settings_text
 from lrtl.train.samples import Motion
+from lrtl.train.watching import METRICS
 from tests import memos
 from tests.small import NETWORK, SAMPLES
 
@@ -285,12 +288,22 @@ def write_labels(
     return ComponentStore.open(path)
 
 
+def repeatable_bytes(file: Path) -> bytes:
+    """Read a file, without the timings among a run's metrics and their effect on its checksum."""
+    data = file.read_bytes()
+    if file.name == f"{METRICS}.sha256" and (table := file.with_name(METRICS)).exists():
+        return data.replace(hashlib.sha256(table.read_bytes()).hexdigest().encode(), b"")
+    if file.name != METRICS or not data.partition(b"\n")[0].endswith(",".join(TIMINGS).encode()):
+        return data
+    return b"\n".join(line.rsplit(b",", len(TIMINGS))[0] for line in data.split(b"\n"))
+
+
 def assert_same_bytes(whole, cut):
     """Two folders hold the same files."""
     names = [{p.relative_to(f) for p in f.rglob("*") if p.is_file()} for f in (whole, cut)]
     assert names[0] == names[1]
     for name in names[0]:
-        assert (whole / name).read_bytes() == (cut / name).read_bytes(), name
+        assert repeatable_bytes(whole / name) == repeatable_bytes(cut / name), name
 
 
 @pytest.fixture(params=["cpu", "cuda"])

@@ -16,7 +16,7 @@ import numpy as np
 import pytest
 
 from lrtl.files.images import write_mask
-from tests.conftest import command_line, edit, environment, snakemake
+from tests.conftest import command_line, edit, environment, repeatable_bytes, snakemake
 from tests.failing_jobs import assert_failed, lay_out_rest, run_targets
 from tests.miniature import TABLE, assert_whole_table, lay_out_miniature
 from tests.recordings import write_h264
@@ -203,7 +203,7 @@ def digest(path: Path) -> dict[str, str]:
     """File name to sha256 of a product, without Snakemake's time stamp."""
     files = [path] if path.is_file() else [p for p in path.rglob("*") if p.is_file()]
     return {
-        str(p.relative_to(path.parent)): hashlib.sha256(p.read_bytes()).hexdigest()
+        str(p.relative_to(path.parent)): hashlib.sha256(repeatable_bytes(p)).hexdigest()
         for p in sorted(files)
         if p.name != ".snakemake_timestamp"
     }

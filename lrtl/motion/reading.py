@@ -32,7 +32,6 @@ class Tracks(NamedTuple):
     chosen: np.ndarray  # a packed bit for each column, see `choose_tracks`
     is_short: bool  # likewise
     times: np.ndarray | None = None  # (T,) fractional rows that `window` rounds, if it is fitted
-    speeds: np.ndarray | None = None  # (N,) see `own_speeds`, if tracks are sampled by them
 
     @property
     def usable(self) -> np.ndarray:
@@ -158,14 +157,10 @@ def read_tracks(
             times, share = one_side(visibility, index, times, future)
         window = times.round().astype(int)
     usable, is_short = choose_tracks(visibility[index], share, samples, use)
-    chosen, speeds = np.zeros(len(share), bool), None
+    chosen = np.zeros(len(share), bool)
     chosen[usable] = True
-    if samples.moving_share:
-        parts = [_positions(store, source)[own] for source, own in zip(sources, rows, strict=True)]
-        positions = np.concatenate(parts, -1)
-        speeds = own_speeds(positions[index], np.diff(positions, axis=0), index)
     ends, packed = np.cumsum([len(share) for _, share in sets]), np.packbits(chosen)
-    return Tracks(sources, ends, np.stack(rows), index, window, packed, is_short, times, speeds)
+    return Tracks(sources, ends, np.stack(rows), index, window, packed, is_short, times)
 
 
 @lru_cache(maxsize=4)
@@ -174,9 +169,14 @@ def _read_visibility(store: TrackStore, source: int) -> tuple[np.ndarray, np.nda
     return store.read_visibility(source)
 
 
-def _positions(store: TrackStore, source: int) -> np.ndarray:
-    query, steps, _, _, query_index = store.read_fixed(source)
-    return fixed_positions(query, steps, query_index)
+def read_speeds(store: TrackStore, tracks: Tracks) -> np.ndarray:
+    """Read the `own_speeds` (N,) of all columns of a frame's tracks."""
+    parts = []
+    for source, rows in zip(tracks.sources, tracks.rows, strict=True):
+        query, steps, _, _, query_index = store.read_fixed(source)
+        parts.append(fixed_positions(query, steps, query_index)[rows])
+    positions, index = np.concatenate(parts, -1), tracks.query_index
+    return own_speeds(positions[index], np.diff(positions, axis=0), index)
 
 
 def own_speeds(query: np.ndarray, steps: np.ndarray, index: int) -> np.ndarray:

@@ -22,17 +22,18 @@ from lrtl.files.on_demand import OnDemand
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import training_frame
 from lrtl.models.interface import Batch
-from lrtl.motion.reading import Tracks, can_shift, read_tracks
+from lrtl.motion.reading import Tracks, can_shift, read_speeds, read_tracks
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig
 from lrtl.train.building import Builder, Drawn, mirror
 from lrtl.train.loader import to_device
 from lrtl.train.pseudo_labels import augment, smooth_targets
 from lrtl.train.resident import MIN_HIT_RATE
-from lrtl.train.track_batches import draw_tracks
+from lrtl.train.track_batches import draw_columns, pair_tracks
 
 SHUFFLE = 1  # tells the generator of an epoch's order from those of steps
-CACHE_BYTES = 3 * 2**30  # of inputs, and of choices of tracks, in all processes together
+CACHE_BYTES = 3 * 2**30  # of each of the caches on the host, in all processes together
+CHOICE_BYTES = 4096  # of a frame's `Tracks`, beside the bit for each column
 CPU = torch.device("cpu")
 
 
@@ -181,8 +182,10 @@ class Quads:
         cache = CACHE_BYTES // max(workers, 1)
         if losses.reads_tracks:
             points = max(motion.followed.attributes["points"] for motion in motions)
-            bits = points * (2 * samples.neighbours + 1) * (33 if samples.moving_share else 1)
-            self.tracks = _cached(self._read_tracks, 8 * cache // bits, len(self.frames))
+            columns = points * (2 * samples.neighbours + 1)
+            entries = cache // (columns // 8 + CHOICE_BYTES)
+            self.tracks = _cached(self._read_tracks, entries, len(self.frames))
+            self._speeds = _cached(self._read_speeds, cache // (4 * columns), len(self.frames))
         few = all(motion.starts for motion in motions)
         input_bytes = sum(x.nbytes for x in self._read_inputs(*self.frames[0][:2]).values())
         self._inputs = _cached(self._read_inputs, few * cache // input_bytes, len(self.frames))
@@ -239,6 +242,9 @@ class Quads:
     def _read_tracks(self, index: int, frame: int, future: bool | None) -> Tracks:
         store = self.motions[index].followed
         return read_tracks(store, frame, self.samples, self.losses.track_use, future)
+
+    def _read_speeds(self, index: int, frame: int) -> np.ndarray:
+        return read_speeds(self.motions[index].followed, self.tracks(index, frame, None))
 
     def batch(self, seed: int, step: int) -> Batch:
         """Draw quads, uniformly over frames and gaps of all sequences; B is 4 times their number.
@@ -330,7 +336,9 @@ class Quads:
         if self.losses.reads_tracks:
             future = rng.random() < 0.5 if self.samples.window_sides == "one" else None
             chosen = self.tracks(index, frame, future)
-            tracks = draw_tracks(rng, chosen, offset, self.samples, self.losses.smoothness)
+            speeds = self._speeds(index, frame) if self.samples.moving_share else None
+            columns = draw_columns(rng, chosen.usable, self.samples, speeds)
+            tracks = pair_tracks(chosen, columns, offset, self.samples, self.losses.smoothness)
         return Drawn(index, frame, gaps, flip, pictures, tracks)
 
 

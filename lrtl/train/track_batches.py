@@ -30,20 +30,27 @@ class DrawnTracks(NamedTuple):
     shown: np.ndarray  # (T + PAIR,) the rows, of R, whose visibility counts
 
 
-def draw_tracks(
-    rng: np.random.Generator, chosen: Tracks, offset: int, samples: SamplesConfig, smoothness: str
-) -> DrawnTracks:
-    """Draw the tracks of a frame whose partner is `offset` frames later."""
-    usable, count = chosen.usable, samples.track_count
+def draw_columns(
+    rng: np.random.Generator, usable: np.ndarray, samples: SamplesConfig, speeds: np.ndarray | None
+) -> np.ndarray:
+    """Draw `track_count` of the usable columns without repeating any; of fewer, all and some again.
+
+    With the `speeds` of all columns, each is drawn by itself, as `favour_moving` says.
+    """
+    count = samples.track_count
     if not len(usable):
-        columns = usable
-    elif chosen.speeds is not None:
-        chances = favour_moving(chosen.speeds[usable], samples.moving_share)
-        columns = rng.choice(usable, count, p=chances)
-    elif len(usable) >= count:
-        columns = rng.choice(usable, count, replace=False)
-    else:
-        columns = np.concatenate([usable, rng.choice(usable, count - len(usable))])
+        return usable
+    if speeds is not None:
+        return rng.choice(usable, count, p=favour_moving(speeds[usable], samples.moving_share))
+    if len(usable) >= count:
+        return rng.choice(usable, count, replace=False)
+    return np.concatenate([usable, rng.choice(usable, count - len(usable))])
+
+
+def pair_tracks(
+    chosen: Tracks, columns: np.ndarray, offset: int, samples: SamplesConfig, smoothness: str
+) -> DrawnTracks:
+    """Say how the positions of some tracks are made, if the partner is `offset` frames later."""
     smoothing, frames = chosen.smoothing(samples.track_filter), np.eye(chosen.rows.shape[1])
     if smoothness == "released":
         middle = len(chosen.window) // 2

@@ -11,6 +11,7 @@ import numpy as np
 from lrtl.datasets import davis
 from lrtl.files.images import write_mask
 from lrtl.files.whole import whole_folder
+from tests.conftest import repeatable_bytes
 from tests.datasets.images import encoded, write_archive
 from tests.faults.jobs import Job
 from tests.faults.stages import ARCHIVE, BOXES, FRAMES, SIZE, STAGES, Stage
@@ -93,7 +94,7 @@ def contents(folder: Path, products: tuple[str, ...]) -> dict[str, bytes]:
         path = folder / product
         files = path.rglob("*") if path.is_dir() else [path]
         final = (f for f in files if f.is_file() and not f.match(".*.partial*"))  # see whole_file
-        found |= {str(f.relative_to(folder)): f.read_bytes() for f in final}
+        found |= {str(f.relative_to(folder)): repeatable_bytes(f) for f in final}
     return found
 
 

@@ -45,7 +45,7 @@ def random_problem(segments=3, size=(12, 17)):
 @pytest.mark.parametrize("model", MODELS)
 @pytest.mark.parametrize("convention", CONVENTIONS)
 @pytest.mark.parametrize("size", [(12, 17), (70, 80)], ids=["one block", "more than one"])
-def test_agrees_with_least_squares(model, convention, size):
+def test_agrees_with_least_squares(model, convention, size, block_sizes):
     masks, flow = random_problem(size=size)
     value = flow_loss(masks, flow, model, convention)
     expected = reference(masks.numpy(), flow.numpy(), model, convention)
@@ -53,7 +53,7 @@ def test_agrees_with_least_squares(model, convention, size):
 
 
 @pytest.mark.parametrize("convention", CONVENTIONS)
-def test_gradient_is_that_of_finite_differences(convention):
+def test_gradient_is_that_of_finite_differences(convention, block_sizes):
     masks, flow = random_problem(2, (4, 5))
     masks.requires_grad_()
     assert torch.autograd.gradcheck(lambda m: flow_loss(m, flow, convention=convention), masks)

@@ -39,7 +39,9 @@ def test_half_precision_gives_the_float32_result(name, dtype):
 @pytest.mark.parametrize("model", ["constant", "quadratic"])
 @pytest.mark.parametrize("convention", ["released", "paper", "gwm_paper"])
 @pytest.mark.parametrize("is_hard", [False, True])
-def test_the_gradient_by_the_flow_is_that_of_finite_differences(is_hard, convention, model):
+def test_the_gradient_by_the_flow_is_that_of_finite_differences(
+    is_hard, convention, model, block_sizes
+):
     masks = torch.cat([MASKS, MASKS.flip(3)]).double()
     masks = masks.round() if is_hard else masks
     for size in ((6, 8), (9, 12)):

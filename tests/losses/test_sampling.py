@@ -50,7 +50,7 @@ def test_masks_are_read_where_points_are(size, convention):
         x, y = exact if convention == "exact" else released_point(point, own)
         outside = None if convention == "exact" else 0.0
         expected.append([interpolated(mask, x, y, outside) for mask in masks[0].numpy()])
-    given = torch.from_numpy(normalise_points(points))[None]
+    given = normalise_points(torch.from_numpy(points))[None]
     found = sample_masks(masks, given.double(), convention)[0].numpy()
     np.testing.assert_allclose(found, np.transpose(expected), atol=1e-6)
 
@@ -60,8 +60,8 @@ def test_tracks_and_flow_see_the_same_mask():
     masks = torch.rand(1, 3, 24, 44, generator=torch.Generator().manual_seed(1)).double()
     upsampled = F.interpolate(masks, FRAME, mode="bilinear", align_corners=False).flatten(2)
     y, x = np.mgrid[: FRAME[0], : FRAME[1]]
-    points = normalise_points(np.stack([x.ravel(), y.ravel()]).astype(float))
-    found = sample_masks(masks, torch.from_numpy(points)[None])
+    points = normalise_points(torch.from_numpy(np.stack([x.ravel(), y.ravel()])).double())
+    found = sample_masks(masks, points[None])
     torch.testing.assert_close(found, upsampled, rtol=0, atol=1e-5)
 
 

@@ -36,7 +36,7 @@ def reference(weights, tracks, model):
 
 
 @pytest.mark.parametrize("model", MODELS)
-def test_agrees_with_least_squares_at_every_time(model):
+def test_agrees_with_least_squares_at_every_time(model, block_sizes):
     masks, points, tracks = problem()
     weights = sample_masks(masks, points).numpy()
     images = zip(weights, tracks.numpy(), strict=True)

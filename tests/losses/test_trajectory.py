@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from lrtl.losses import perspective_loss, reconstruction_loss, trajectory_loss
 from lrtl.losses.sampling import sample_masks
-from lrtl.losses.trajectory import excess_rank
+from lrtl.losses.trajectory import excess_rank, singular_values
 
 
 def reference(weights, tracks, rank):
@@ -34,7 +34,7 @@ def problem(noise, low_rank=None, batch=2, segments=3, frames=11, count=300, see
     ("noise", "low_rank"), [(0.0, None), (1e-3, 5), (1e-3, 3)], ids=["full", "rank5", "rank3"]
 )
 @pytest.mark.parametrize("count", [300, 5000], ids=["one block", "three"])
-def test_value_and_gradient_agree_with_svdvals(noise, low_rank, count):
+def test_value_and_gradient_agree_with_svdvals(noise, low_rank, count, block_sizes):
     weights, tracks = problem(noise, low_rank, count=count)
     weights.requires_grad_()
     expected = reference(weights, tracks, 5)
@@ -62,6 +62,19 @@ def test_squares_agree_with_the_truncated_decomposition(noise, low_rank):
     torch.testing.assert_close(value, expected, rtol=1e-6, atol=0)
     error = (gradient - expected_gradient).norm() / expected_gradient.norm()
     assert error < 1e-4
+
+
+def test_smoothed_tracks_keep_singular_values_that_a_gram_matrix_loses():
+    """Tracks on a grid, moving averages of rounded steps, and a segment of a few of them."""
+    generator = torch.Generator().manual_seed(0)
+    start = 800 * torch.rand(1, 2, 3000, generator=generator, dtype=torch.float64)
+    drift = torch.linspace(1, 1.5, 51)[:, None, None] * start
+    noise = torch.randn(drift.shape, generator=generator) / 300
+    tracks = (drift + noise).unfold(0, 11, 1).mean(-1).flatten(0, 1)
+    weights = torch.stack([torch.ones(3000), (start[0] < 200).all(0) + 1e-6]).double()
+    expected = torch.linalg.svdvals(tracks * weights[:, None])
+    assert (expected[:, -1] < 1e-7 * expected[:, 0]).all()
+    torch.testing.assert_close(singular_values(weights, tracks), expected, rtol=1e-6, atol=0)
 
 
 def test_float32_inputs_lose_nothing_but_their_own_rounding():

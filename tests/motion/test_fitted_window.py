@@ -8,18 +8,12 @@ import torch
 
 from lrtl.losses.trajectory import MAX_GAIN, equalise_tracks, trajectory_loss, with_monomials
 from lrtl.motion.grids import resized_points
-from lrtl.motion.reading import (
-    REFERENCE,
-    count_tracks,
-    fit_window,
-    one_side,
-    own_speeds,
-    read_tracks,
-)
+from lrtl.motion.reading import REFERENCE, fit_window, own_speeds, read_tracks
 from lrtl.motion.store import TRACK_SCALE, TrackStore
 from lrtl.motion.windows import reflected_window
-from lrtl.train.samples import favour_moving
+from lrtl.train.track_batches import favour_moving
 from tests.small import SAMPLES
+from tests.train.helpers import built_tracks
 
 FITTED = replace(SAMPLES, context=8, window_survival=0.7, track_filter=1, neighbours=0)
 
@@ -45,11 +39,11 @@ def test_a_short_window_is_resampled_and_keeps_the_tracks_that_last_through_it(t
     store.write(10, positions, visibility, window, row)
     samples = replace(FITTED, track_visibility=0.7, track_floor=0.7, track_least=5)
     tracks = read_tracks(store, 10, samples)
-    assert tracks.usable.tolist() == [*range(1, 10)] and count_tracks(store, 10, samples)[0] == 9
+    assert tracks.usable.tolist() == [*range(1, 10)]
     expected = 20 + tracks.usable + 2 * np.linspace(8, 12, 9)[:, None, None] + np.zeros((1, 2, 1))
-    found = tracks.averaged(tracks.positions(tracks.usable), 1)
+    found = built_tracks(store, tracks, samples, tracks.usable)["tracks"]
     np.testing.assert_allclose(found, resized_points(expected, (90, 160), REFERENCE), atol=1e-3)
-    assert count_tracks(store, 10, replace(samples, window_survival=0))[0] == 0
+    assert not len(read_tracks(store, 10, replace(samples, window_survival=0)).usable)
 
 
 def test_fast_and_slow_images_get_the_same_loss_and_still_ones_are_not_blown_up():
@@ -77,7 +71,7 @@ def test_a_point_that_is_about_to_be_hidden_serves_in_the_past(tmp_path, frame, 
     store.write(frame, np.zeros((17, 2, 10), np.float32), visibility, window, row)
     samples = replace(FITTED, window_survival=0, window_sides="one", track_least=5)
     samples = replace(samples, track_visibility=0.7)
-    tracks = one_side(read_tracks(store, frame, samples), future, samples)
+    tracks = read_tracks(store, frame, samples, future=future)
     np.testing.assert_allclose(tracks.times - tracks.query_index, np.linspace(*span, 9))
     assert tracks.usable.tolist() == [*range(0 if kept else 1, 10)]
 

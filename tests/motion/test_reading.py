@@ -6,17 +6,13 @@ import numpy as np
 import pytest
 
 from lrtl.motion.neighbours import first_moving, flow_either_way, summarise_step
-from lrtl.motion.reading import (
-    flow_around,
-    moving_average,
-    read_flow,
-    read_tracks,
-)
+from lrtl.motion.reading import flow_around, read_flow, read_tracks
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.train.samples import Motion, Quads
 from tests.conftest import in_frame, tracks_config
 from tests.small import LOSSES, NETWORK, SAMPLES
+from tests.train.helpers import built_tracks
 
 CONTEXT = 5
 SAMPLES = replace(SAMPLES, context=CONTEXT, track_filter=5, track_least=1)
@@ -95,14 +91,12 @@ def test_tracks_are_averaged_over_the_video_and_then_cut(stores, boundary, neigh
         positions, visibility = whole_video(stores[47], frame, neighbours)
         window = window_of(frame, CONTEXT, len(positions), boundary)
         tracks = read_tracks(store, frame, samples)
-        columns = np.arange(positions.shape[-1])
-        drawn = tracks.positions(columns)
-        found = tracks.averaged(drawn, samples.track_filter)
+        found = built_tracks(store, tracks, samples)
         expected = average_of(positions, samples.track_filter)[window]
-        np.testing.assert_allclose(found, expected, rtol=1e-5, atol=1e-4)
-        here = tracks.pixels(drawn[tracks.query_index])
-        np.testing.assert_allclose(here, positions[frame], rtol=1e-5, atol=1e-4)
-        np.testing.assert_array_equal(tracks.visibility[tracks.window], visibility[window])
+        np.testing.assert_allclose(found["tracks"], expected, rtol=1e-5, atol=1e-4)
+        np.testing.assert_allclose(found["points"], positions[frame], rtol=1e-5, atol=1e-4)
+        seen, own = visibility[window], (window == frame)[:, None]
+        np.testing.assert_array_equal(found["valid"], (seen[:-1] & seen[1:]) | own[:-1] | own[1:])
         usable = visibility[frame] & (visibility[window].mean(0) >= samples.track_visibility)
         np.testing.assert_array_equal(tracks.usable, np.flatnonzero(usable))
         assert not usable.all()
@@ -126,9 +120,11 @@ def test_released_visibility_is_a_share_of_the_video(stores):
 def test_a_longer_store_holds_what_a_shorter_one_does(stores):
     samples = replace(SAMPLES, neighbours=1)
     for frame in range(48):
-        made, cut = (read_tracks(stores[radius], frame, samples) for radius in (8, 47))
-        for one, other in zip(made, cut, strict=True):
-            np.testing.assert_array_equal(one, other)
+        made, cut = (
+            built_tracks(store, read_tracks(store, frame, samples), samples)
+            for store in (stores[8], stores[47])
+        )
+        np.testing.assert_equal(made, cut)
 
 
 @pytest.mark.long
@@ -201,11 +197,11 @@ def test_flow_around_a_frame_is_that_of_its_gap(gap):
         assert found.tolist() == pytest.approx([(gap + there) / 2, (gap - back) / 2])
 
 
-def test_moving_average_is_shorter_at_the_ends():
-    values = np.arange(6.0)[:, None] ** 2
-    expected = [values[max(i - 1, 0) : i + 2].mean() for i in range(6)]
-    np.testing.assert_allclose(moving_average(values, 3)[:, 0], expected)
-    np.testing.assert_array_equal(moving_average(values, 1), values)
-    integers = np.random.default_rng(0).integers(-(2**20), 2**20, (41, 2, 9), np.int32)
-    average = np.stack([integers[max(i - 5, 0) : i + 6].mean(0) for i in range(41)])
-    np.testing.assert_allclose(moving_average(integers, 11), average, rtol=1e-6)
+@pytest.mark.parametrize("length", [1, 3, 11])
+def test_moving_average_is_shorter_at_the_ends(tmp_path, length):
+    positions = np.random.default_rng(0).integers(-(2**13), 2**13, (41, 2, 9)).cumsum(0) / 32
+    store = TrackStore.build(tmp_path / "tracks.zarr", 41, 41, 9, {"height": 480, "width": 854})
+    store.write(20, positions, np.ones((41, 9), bool), np.arange(41), 20)
+    samples = replace(SAMPLES, context=20, track_filter=length, boundary="paper")
+    found = built_tracks(store, read_tracks(store, 20, samples), samples)["tracks"]
+    np.testing.assert_allclose(found, average_of(positions, length), rtol=1e-6 * (length > 1))

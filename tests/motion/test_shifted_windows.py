@@ -17,6 +17,7 @@ from lrtl.train.survey import survey
 from tests.conftest import tracks_config, write_exact_flow
 from tests.motion.own_files import write_motion, write_video
 from tests.small import LOSSES, SAMPLES
+from tests.train.helpers import built_tracks
 
 
 @pytest.mark.parametrize(
@@ -54,7 +55,10 @@ def test_they_read_as_tracks_through_the_whole_video(tmp_path, queries):
         assert len({*read_tracks(shifted, frame, samples).window}) == 9
         for boundary, control in controls.items():
             stated = replace(samples, boundary=boundary)
-            np.testing.assert_equal(*(read_tracks(s, frame, stated) for s in (shifted, control)))
+            both = (
+                built_tracks(s, read_tracks(s, frame, stated), stated) for s in (shifted, control)
+            )
+            np.testing.assert_equal(*both)
 
 
 @pytest.mark.long

@@ -3,21 +3,38 @@
 from dataclasses import replace
 
 import numpy as np
+import torch
+from torch.utils.data import default_convert
 
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.whole import whole_folder
+from lrtl.motion.reading import REFERENCE
 from lrtl.settings.config import check
 from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import SELF_TRAINED, resolve
 from lrtl.settings.stages import SECTIONS
 from lrtl.train import segmenter
+from lrtl.train.track_batches import build_tracks, describe_tracks, pair_tracks, read_steps
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.planning.notices import warn_of_collapses
 
 
 def warn_below_the_table(run):
     warn_of_collapses([Job("train", {}, {}, Command("train", {}), (), (f"{run}/weights",))])
+
+
+def built_tracks(store, chosen, samples, columns=None):
+    """Build some columns of a frame's tracks, by default all, with `points` in reference pixels."""
+    columns = np.arange(chosen.ends[-1]) if columns is None else columns
+    drawn = describe_tracks(
+        [pair_tracks(chosen, columns, 0, samples, "paper")], [store], len(columns)
+    )
+    units = [default_convert(read_steps(store, source)) for source in chosen.sources]
+    batch = build_tracks(default_convert(drawn), units, [False], torch.device("cpu"))
+    image = {name: values[0].numpy() for name, values in batch.items()}
+    points = ((image["points"].astype(float) + 1) * np.array(REFERENCE[::-1])[:, None] - 1) / 2
+    return image | {"points": points, "usable": chosen.usable, "window": chosen.window}
 
 
 def count_steps(monkeypatch, in_the_eighth) -> list[int]:

@@ -34,6 +34,7 @@ from lrtl.train.loop import (
 from lrtl.train.runs import settings_text
 from lrtl.train.samples import Motion
 from lrtl.train.segmenter import train
+from tests.conftest import repeatable_bytes
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
 from tests.train.helpers import count_steps, kill
 
@@ -75,7 +76,7 @@ def test_a_run_told_to_stop_loses_no_step(motions, undisturbed, tmp_path, monkey
     train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, out)
     assert len(calls) == 12
     for name in PRODUCTS:
-        assert (out / name).read_bytes() == (undisturbed / name).read_bytes(), name
+        assert repeatable_bytes(out / name) == repeatable_bytes(undisturbed / name), name
 
 
 @pytest.mark.long
@@ -102,7 +103,7 @@ def test_sigterm_to_every_process_of_a_job(motions, comet, tmp_path):
     assert re.search("lrtl train: stopped; .* step [0-9]+$", (tmp_path / "log").read_text())
     train(motions, SAMPLES, NETWORK, LOSSES, training, 0, out)
     for name in PRODUCTS:
-        assert (out / name).read_bytes() == (tmp_path / "whole" / name).read_bytes(), name
+        assert repeatable_bytes(out / name) == repeatable_bytes(tmp_path / "whole" / name), name
 
 
 @pytest.mark.long
@@ -116,7 +117,7 @@ def test_a_killed_run_resumes_to_the_same_bytes(motions, undisturbed, tmp_path, 
     assert len(calls) == 8 + 12 - 5  # from the checkpoint after five steps
     assert not (tmp_path / "seed0.checkpoint").exists()
     for name in PRODUCTS:
-        assert (out / name).read_bytes() == (undisturbed / name).read_bytes(), name
+        assert repeatable_bytes(out / name) == repeatable_bytes(undisturbed / name), name
 
 
 @pytest.mark.long
@@ -141,7 +142,7 @@ def test_a_damaged_checkpoint_costs_only_its_progress(motions, undisturbed, tmp_
     train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, tmp_path / "seed0")
     assert "seed0.checkpoint is damaged; starting again" in capsys.readouterr().out
     for name in PRODUCTS:
-        assert (tmp_path / "seed0" / name).read_bytes() == (undisturbed / name).read_bytes()
+        assert repeatable_bytes(tmp_path / "seed0" / name) == repeatable_bytes(undisturbed / name)
 
 
 @pytest.mark.long
@@ -227,7 +228,7 @@ def test_a_run_that_diverges_names_the_step_and_keeps_the_checkpoint_before(
     monkeypatch.undo()
     train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, out)
     for name in PRODUCTS:
-        assert (out / name).read_bytes() == (undisturbed / name).read_bytes(), name
+        assert repeatable_bytes(out / name) == repeatable_bytes(undisturbed / name), name
 
 
 @pytest.mark.long
@@ -254,7 +255,9 @@ def test_when_losses_are_read_changes_nothing(motions, undisturbed, tmp_path, mo
     monkeypatch.setattr(module, "READ_EVERY", 1)
     train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, tmp_path / "seed0")
     for name in PRODUCTS:
-        assert (tmp_path / "seed0" / name).read_bytes() == (undisturbed / name).read_bytes(), name
+        assert repeatable_bytes(tmp_path / "seed0" / name) == repeatable_bytes(
+            undisturbed / name
+        ), name
 
 
 @pytest.mark.long
@@ -323,7 +326,7 @@ def test_dropout_and_kept_tokens_resume_too(
     train(motion, SAMPLES, config, LOSSES, training, 0, tmp_path / "killed")
     for name in PRODUCTS:
         whole, resumed = (tmp_path / run / name for run in ("whole", "killed"))
-        assert whole.read_bytes() == resumed.read_bytes()
+        assert repeatable_bytes(whole) == repeatable_bytes(resumed)
 
 
 @pytest.mark.long

@@ -15,7 +15,7 @@ from lrtl.models.building import build_network, copy_network, start_training
 from lrtl.motion.own_tracker import OwnTracker
 from lrtl.settings.custom import pinned, upgraded, why_missing
 from lrtl.settings.resolve import resolve
-from lrtl.train.loop import read_metrics
+from lrtl.train.metrics import read_metrics
 from lrtl.train.own_code import custom_term, rehearse
 from tests.conftest import tracks_config
 from tests.small import LOSSES, NETWORK, read_config

@@ -10,14 +10,23 @@ import torch.nn.functional as F
 
 from lrtl.files.images import write_mask
 from lrtl.losses import flow_loss
-from lrtl.motion.reading import normalise_points, read_flow, read_tracks
+from lrtl.motion.reading import read_flow, read_tracks
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.train.loop import Steps, read_ahead
 from lrtl.train.objective import loss_terms
-from lrtl.train.samples import Motion, Quads, read_targets
+from lrtl.train.samples import Image, Motion, Quads, read_targets
 from tests.conftest import in_frame, tracks_config
 from tests.small import LOSSES, NETWORK, SAMPLES
+from tests.train.helpers import built_tracks
+
+
+def image_of(quads, *image, flip=False):
+    return {key: value[0] for key, value in quads.batch_of(0, [Image(*image)], flip).items()}
+
+
+def normalise_points(points):
+    return (2 * points + 1) / np.array([[854], [480]]) - 1
 
 
 def test_batches_depend_on_seed_and_step_alone(motions):
@@ -175,8 +184,8 @@ def test_drawn_tracks_are_those_of_the_store(motions):
     assert (shown > 0.7).nonzero()[0].tolist() == tracks.usable.tolist()
     columns = tracks.usable[[5, 3, 5]]
     expected = in_frame(motions[0].tracks, positions[..., columns])
-    drawn = tracks.positions(columns)
-    np.testing.assert_allclose(tracks.pixels(drawn), expected, rtol=1e-6, atol=1e-4)
+    drawn = built_tracks(motions[0].tracks, tracks, replace(SAMPLES, track_filter=1), columns)
+    np.testing.assert_allclose(drawn["tracks"], expected[1:-1], rtol=1e-6, atol=1e-4)
     assert tracks.query_index == index
 
 
@@ -184,7 +193,7 @@ def test_where_tracks_are_too_few_all_are_drawn_and_some_again(motions):
     usable = read_tracks(motions[0].tracks, 20, SAMPLES).usable
     for count in (len(usable) + 50, len(usable), len(usable) - 50):
         quads = Quads(motions, replace(SAMPLES, track_count=count), LOSSES)
-        image = quads._image(np.random.default_rng(0), 0, 20, 1, 5, flip=False)
+        image = image_of(quads, 20, 1, 5)
         distinct = np.unique(image["points"], axis=1).shape[1]
         assert image["points"].shape == (2, count)
         assert distinct == min(count, len(usable))
@@ -241,7 +250,7 @@ def test_everything_released_is_the_released_image(tracked, frame, offset):
     gap = 1 if frame < 47 else -1
     losses = replace(LOSSES, track_use="released", smoothness="released")
     quads = Quads([tracked], replace(RELEASED, track_count=count + 7), losses)
-    image = quads._image(np.random.default_rng(0), 0, frame, gap, offset, flip=False)
+    image = image_of(quads, frame, gap, offset)
     found = (image[key][..., :count] for key in ("points", "tracks", "later_points", "visible"))
     points, tracks, later, visible = expected
     for one, other in zip(
@@ -258,7 +267,7 @@ def test_the_papers_smoothness_is_of_the_frame_itself(tracked, frame, offset):
     other = int(np.flatnonzero(stored == frame + offset)[0])
     later = in_frame(tracked.tracks, positions[other][:, usable])
     quads = Quads([tracked], replace(RELEASED, track_count=len(usable) + 1), LOSSES)
-    image = quads._image(np.random.default_rng(0), 0, frame, 1, offset, flip=False)
+    image = image_of(quads, frame, 1, offset)
     np.testing.assert_allclose(image["later_points"][:, :-1], normalise_points(later), atol=1e-5)
     np.testing.assert_array_equal(image["visible"][:-1], visibility[other, usable])
 
@@ -274,7 +283,7 @@ def test_steps_are_valid_between_visible_points_and_at_the_frame_itself(tracked,
     assert not both[own].all()
     both[own] = True
     quads = Quads([tracked], replace(samples, track_count=len(usable) + 1), LOSSES)
-    image = quads._image(np.random.default_rng(0), 0, frame, 1, 5, flip=True)
+    image = image_of(quads, frame, 1, 5, flip=True)
     np.testing.assert_array_equal(image["valid"][:, :-1], both)
 
 
@@ -287,8 +296,9 @@ def test_single_frames_are_drawn_alike_each_with_a_gap_that_it_has(motions, monk
     monkeypatch.setitem(motions[0].flow.attributes, "gaps", [-2, -1, 1, 2])
     losses = replace(LOSSES, trajectory_weight=0.0, smoothness_weight=0.0)
     quads = Quads(motions, replace(SAMPLES, batches="frames", quad_gaps=(1, 2), quads=50), losses)
-    monkeypatch.setattr(quads, "_image", lambda _, *place: {"place": np.array(place)})
-    drawn = np.concatenate([quads.batch(0, step)["place"] for step in range(40)])
+    monkeypatch.setattr(quads, "_image", lambda _, *place: place)
+    monkeypatch.setattr(quads.builder, "read", np.array)
+    drawn = np.concatenate([quads.draw(0, step) for step in range(40)])
     frames, gaps = drawn[:, 1], drawn[:, 2]
     count = len(motions[0].frames)
     shares = np.bincount(frames, minlength=count) / len(frames)
@@ -317,12 +327,13 @@ def test_targets_are_shares_of_the_foreground(comet, tmp_path):
 
 def test_images_of_a_quad_have_the_flow_of_their_pair(motions):
     quads = Quads(motions, replace(SAMPLES, flip=0.0), LOSSES)
-    images, there = quads._quad(np.random.default_rng(0), 0, 10, 1), 10 + quads.offset
+    quads.items = [(0, 10, 1)]
+    batch, there = quads.batch(0, 0), 10 + quads.offset
     about = SAMPLES.flow_size, SAMPLES.flow_centre, SAMPLES.flow_clip
     places = [(10, 1), (11, -1), (there, 1), (there + 1, -1)]
-    for image, (frame, gap) in zip(images, places, strict=True):
-        np.testing.assert_array_equal(image["frames"], motions[0].frames[frame])
-        np.testing.assert_array_equal(image["flow"], read_flow(motions[0].flow, frame, gap, *about))
+    for image, flow, (frame, gap) in zip(batch["frames"], batch["flow"], places, strict=True):
+        np.testing.assert_array_equal(image, motions[0].frames[frame])
+        np.testing.assert_array_equal(flow, read_flow(motions[0].flow, frame, gap, *about))
 
 
 def test_fitted_windows_are_reproducible_and_give_way_to_the_released_one(motions):

@@ -8,12 +8,13 @@ import torch
 
 from lrtl.files.tables import read_csv
 from lrtl.inference.runs import load_run
-from lrtl.motion.reading import choose_tracks, count_tracks, read_tracks
+from lrtl.motion.reading import choose_tracks, read_tracks
 from lrtl.motion.windows import reflected_window
 from lrtl.train.objective import loss_terms
-from lrtl.train.samples import Motion, Quads
+from lrtl.train.samples import Image, Motion, Quads
 from lrtl.train.segmenter import train
 from lrtl.train.survey import survey, survey_tracks
+from tests.conftest import repeatable_bytes
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
 
 ALONE = {"flow_weight": 0.0, "smoothness_weight": 0.0}
@@ -71,12 +72,13 @@ def test_tracks_are_chosen_by_the_definition():
 @pytest.mark.long
 @pytest.mark.parametrize("changes", [{}, {"context": 5, "neighbours": 1}])
 def test_the_count_is_that_of_the_tracks_read(motions, changes):
-    samples = replace(SAMPLES, **changes, track_least=150)
-    store = hidden(motions, range(20))[0].tracks
-    counted = [count_tracks(store, frame, samples) for frame in range(48)]
-    read = [len(read_tracks(store, t, samples).usable) for t in range(48)]
-    assert [n for n, _ in counted] == read
-    assert {short for _, short in counted} == {False, True}
+    samples = replace(SAMPLES, **changes, track_least=150, track_count=1000)
+    quads = Quads(hidden(motions, range(20)), samples, LOSSES)
+    chosen = [quads.tracks(0, frame, None) for frame in range(47)]
+    for frame, tracks in enumerate(chosen):
+        (image,) = quads.batch_of(0, [Image(frame, 1)])["tracks"]
+        assert len(tracks.usable) == (np.unique(image, axis=2).shape[2] if image.any() else 0)
+    assert {tracks.is_short for tracks in chosen} == {False, True}
 
 
 @pytest.mark.long
@@ -144,16 +146,18 @@ class Made:
 
 
 def test_frames_are_counted_and_said():
-    samples = replace(SAMPLES, context=2, track_least=4, track_floor=0.5)
+    samples = replace(SAMPLES, context=2, track_filter=1, track_least=4, track_floor=0.5)
     store = Made((4, 6, 0), (3, 0, 7), (3, 1, 6), (0, 10, 0), (10, 0, 0))
-    assert [n for n, _ in (count_tracks(store, t, samples) for t in range(5))] == [4, 0, 4, 4, 10]
-    frames, said = survey_tracks(store, samples, "exact")
+    chosen = [read_tracks(store, t, samples) for t in range(5)]
+    assert [len(tracks.usable) for tracks in chosen] == [4, 0, 4, 4, 10]
+    frames, said = survey_tracks(chosen, samples)
     assert frames == 4
     assert said == (
         "3 of 5 frames have fewer than 4 tracks visible in 70% of their window: 2 take less "
         "visible ones too, down to 50%, 1 have no track losses"
     )
-    assert survey_tracks(Made(*5 * [(4, 0, 6)]), samples, "exact") == (5, None)
+    store = Made(*5 * [(4, 0, 6)])
+    assert survey_tracks([read_tracks(store, t, samples) for t in range(5)], samples) == (5, None)
 
 
 @pytest.mark.long
@@ -187,7 +191,9 @@ def test_flow_alone_reads_no_tracks(motions, comet, tmp_path):
     for name, motion in (("without", without), ("with", motions)):
         train(motion, SAMPLES, NETWORK, losses, replace(TRAINING, steps=3), 0, tmp_path / name)
     for name in ("weights.safetensors", "metrics.csv", "config.yaml"):
-        with_tracks, alone = ((tmp_path / run / name).read_bytes() for run in ("with", "without"))
+        with_tracks, alone = (
+            repeatable_bytes(tmp_path / run / name) for run in ("with", "without")
+        )
         assert with_tracks == alone
     assert "\ntracks: null\n" in (tmp_path / "without/config.yaml").read_text()
     load_run(tmp_path / "without/weights.safetensors")

@@ -15,7 +15,7 @@ import yaml
 from PIL import Image
 
 from lrtl.commands.init import init
-from tests.conftest import environment
+from tests.conftest import environment, repeatable_bytes
 
 TABLE, RUN = "results/mine_table.csv", "results/runs/mine/lrtl/seed0"
 RESULTS = (TABLE, "results/mine_sequences.csv", f"{RUN}/weights.safetensors", f"{RUN}/metrics.csv")
@@ -108,7 +108,7 @@ class Project:
             assert self._snakemake("--unlock").wait(PATIENCE) == 0, self.output
 
     def results(self):
-        return {name: (self.folder / name).read_bytes() for name in RESULTS}
+        return {name: repeatable_bytes(self.folder / name) for name in RESULTS}
 
     @property
     def output(self):
