@@ -21,7 +21,7 @@ from lrtl.settings.stages import (
     SamplesConfig,
     TracksConfig,
 )
-from lrtl.train import samples
+from lrtl.train import resident, samples
 from lrtl.train.loop import Steps
 from lrtl.train.motions import held
 
@@ -73,7 +73,7 @@ def store_sizes(flow, tracks):
 
 def loader_speed(dog, flow, tracks, settings):
     """Samples of frame, flow and drawn tracks a second; nothing is kept from sample to sample."""
-    samples.CACHE_BYTES = 0
+    samples.CACHE_BYTES = resident.HOST_BYTES = 0
     network = NetworkConfig(**settings["network"] | {"network": "unet"})
     losses = LossConfig(**settings["losses"])
     drawn = SamplesConfig(**settings["samples"] | {"quad_gaps": (1,)})

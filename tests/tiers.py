@@ -66,7 +66,7 @@ GROUPS = {
         tests="compat/",
     ),
     "faults": _group(
-        sources="lrtl/files/ lrtl/train/loop.py",
+        sources="lrtl/files/ lrtl/train/loop.py lrtl/train/metrics.py",
         tests="faults/ files/ train/test_loop.py",
     ),
     "training": _group(
