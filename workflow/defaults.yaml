@@ -44,6 +44,7 @@ flow:
   gaps: [-2, -1, 1, 2]
   # RAFT refines its estimate this many times.
   updates: 20
+  # The presets paper and gpu have float16, for flow and for tracks.
   precision: float32
   # With 1080p, raft_large runs on those frames of DAVIS, and its flow is reduced to `size`, as in the
   # authors' code. The presets paper and gpu do so. Other estimators and datasets ignore this.
@@ -69,7 +70,8 @@ tracks:
   queries: every_frame
   # Shared tracks cover this fraction of each frame's grid cells.
   coverage: 0.95
-  # CoTracker also tracks auxiliary grids from 7 frames away: paper (stride 32), released or none.
+  # CoTracker also tracks auxiliary grids from 7 frames away: paper (stride 32), released (32 x 32
+  # points, as in the authors' code and at preset=paper) or none.
   auxiliary: paper
   # The points of one call attend to each other, so a lower limit changes the tracks slightly.
   points_per_call: 32768
@@ -398,7 +400,7 @@ datasets:
     flow: {estimator: dis_fast, size: [180, 320], gaps: [-1, 1], updates: 1, precision: float32}
     tracks: {
       tracker: chained_flow, size: [180, 320], radius: 20, windows: reflected, stride: 6,
-      queries: every_frame, coverage: 0.95, precision: float32,
+      queries: every_frame, coverage: 0.95, auxiliary: paper, precision: float32,
     }
     samples: {
       quad_gaps: [1], flow_size: [64, 128], flow_centre: median, track_count: 1024,
@@ -420,7 +422,7 @@ datasets:
     flow: {estimator: dis, size: [270, 480], gaps: [-1, 1], updates: 1, precision: float32}
     tracks: {
       tracker: chained_flow, size: [270, 480], radius: 20, windows: reflected, stride: 6,
-      queries: every_frame, coverage: 0.95, precision: float32,
+      queries: every_frame, coverage: 0.95, auxiliary: paper, precision: float32,
     }
     samples: {
       quad_gaps: [1], flow_size: [64, 128], flow_centre: median, track_count: 1024,
