@@ -3,6 +3,7 @@
 transformers takes seconds to import, so that it is imported where a network of it is built.
 """
 
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any, cast
 
@@ -67,11 +68,9 @@ class FrozenDino(nn.Module):
         self.keys = (keys,)  # a tuple hides it: it is not trained, averaged or saved
 
     def forward(self, frames: Tensor) -> list[Tensor]:
-        """Compute maps (B, 768, H / 4 - 1, W / 4 - 1)."""
+        """Compute maps (B, 768, H / 4 - 1, W / 4 - 1) in float32."""
         dino = self.keys[0].to(frames.device)
-        if not (self.is_half and frames.is_cuda):
-            return dino(frames, DINO_BLOCKS)
-        with autocast(frames.device, "auto"):
+        with autocast(frames.device, "auto") if self.is_half and frames.is_cuda else nullcontext():
             return [keys.float() for keys in dino(frames, DINO_BLOCKS)]
 
 

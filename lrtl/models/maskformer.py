@@ -4,10 +4,13 @@ A pixel decoder brings the backbone's maps to the size of the frames; a transfor
 into embeddings of components; logits are their products. `decoder` says how the maps are brought
 up: `paper`, by appendix A of "Guess What Moves" (Choudhury et al. 2022), or `released`, as the code
 of the papers has it.
+
+Only a frozen backbone follows autocast. In bfloat16, the decoder's gradient is off by up to 40 %.
 """
 
 import math
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from typing import cast
 
 import torch
@@ -56,12 +59,20 @@ class MaskFormer(nn.Module):
             size = tuple(4 * side for side in maps[0].shape[-2:])
         elif size[0] % MULTIPLE or size[1] % MULTIPLE:
             raise ValueError(f"H and W must be multiples of {MULTIPLE}, not {size}")
-        else:
+        elif isinstance(self.backbone, FrozenDino):
             maps = self.backbone(frames)
+        else:
+            with _in_float32(frames):
+                maps = self.backbone(frames)
         return maps, size
 
     def decode(self, maps: list[Tensor], size: tuple[int, ...]) -> Tensor:
-        """Turn the backbone's maps into logits (B, K, H, W) of a size (H, W).
+        """Turn the backbone's maps into logits (B, K, H, W) of a size (H, W), in float32."""
+        with _in_float32(maps[0]):
+            return fit(self._logits(maps), size)
+
+    def _logits(self, maps: list[Tensor]) -> Tensor:
+        """Compute logits at the size of the upsampled maps.
 
         Mask features are a 3x3 convolution of the pixels, multiplied by the embeddings. Here the
         embeddings multiply its kernels first: the same, with 9 K products a pixel, summed over
@@ -78,7 +89,11 @@ class MaskFormer(nn.Module):
         products = (pixels.flatten(2).mT @ kernels.mT).mT  # (B, 9K or 16K, hw)
         sides = stride * pixels.shape[2], stride * pixels.shape[3]
         logits = F.fold(products, sides, weight.shape[-1], padding=1, stride=stride)
-        return fit(logits + (embeddings @ bias)[..., None, None], size)
+        return logits + (embeddings @ bias)[..., None, None]
+
+
+def _in_float32(tensor: Tensor) -> AbstractContextManager:
+    return torch.autocast("cuda" if tensor.is_cuda else "cpu", enabled=False)
 
 
 BACKBONES: dict[str, Callable[[NetworkConfig], Backbone]] = {

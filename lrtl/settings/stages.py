@@ -434,7 +434,7 @@ class TrainConfig:
     ema_every: NonNegativeInt
     """Steps between updates of the EMA weights; 0 keeps the last weights."""
     precision: Literal["auto", "float32", "bfloat16"]  # float16 would need its gradients scaled
-    """Precision of the network. auto uses bfloat16 where it is faster, else float32."""
+    """Precision of the network, or of MaskFormer's frozen backbone. auto is bfloat16 if faster."""
     checkpoint_every: PositiveInt
     """Steps between resume checkpoints."""
     workers: NonNegativeInt

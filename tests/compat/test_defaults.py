@@ -65,7 +65,7 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
             keys = differences(describe_run(config, *run.split()), settings)
             changed |= {(preset, key) for key in keys}
     precisions = product(["paper", "gpu"], ["flow.precision", "tracks.precision"])
-    assert changed == {*precisions, ("paper", "tracks.auxiliary")}
+    assert changed == {*precisions, ("paper", "tracks.auxiliary"), ("paper", "training.precision")}
 
 
 def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():

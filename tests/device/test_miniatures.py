@@ -31,6 +31,7 @@ pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
 FREEST_CARD, STEPS = "cuda:1", 3
 ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
 RUN, CURVE = "results/runs/davis/lrtl/seed0", "results/learning/davis/lrtl/seed0.csv"
+BACKBONE = ("gelu", "bfloat16")  # a kernel of the frozen DINO
 
 
 @pytest.fixture
@@ -91,12 +92,12 @@ def assert_jobs_used_the_card(environment, expected):
         assert log.Use(subcommand, FREEST_CARD, operation, f"torch.{dtype}") in uses
 
 
-def kernels_of_a_curve(precision):
+def kernels_of_a_curve():
     """Name a kernel and its type for each subcommand that a learning curve runs on a GPU."""
     return {
         "flow": ("convolution", "float16"),
         **({"tracks": ("addmm", "float16")} if HAS_COTRACKER else {}),
-        "train": ("convolution_backward", precision),
+        "train": ("convolution_backward", "float32"),
         "score-snapshots": ("native_group_norm", "float32"),
     }
 
@@ -104,13 +105,14 @@ def kernels_of_a_curve(precision):
 def test_the_preset_paper_reaches_its_table(project, simulated):
     status, said = run_workflow(project, simulated, TABLE, "paper")
     assert status == 0, said
-    assert_healthy_training(project, said, "float32")
+    assert_healthy_training(project, said, "bfloat16")
     assert_the_flow_is_reduced_from_the_large_frames(project)
     table = pd.read_csv(project / TABLE).query("source == 'measured'").set_index("experiment")
     assert table.index.tolist() == ROWS and table["J"].between(0, 100).all()
     assert table["J"]["proposals"] > 90 and table["J"]["lrtl_averaged"] > 50, table["J"]
     masks = {"components": ("native_group_norm", "float32"), "merge": ("gelu", "float32")}
-    assert_jobs_used_the_card(simulated, kernels_of_a_curve("float32") | masks)
+    assert_jobs_used_the_card(simulated, kernels_of_a_curve() | masks)
+    assert_jobs_used_the_card(simulated, dict.fromkeys(["train", "components"], BACKBONE))
 
 
 def test_the_preset_gpu_reaches_its_curve_after_a_kill(project, simulated):
@@ -121,7 +123,8 @@ def test_the_preset_gpu_reaches_its_curve_after_a_kill(project, simulated):
     assert "resuming from step" in said and "rule tracks:" not in said
     assert_healthy_training(project, before + said, "bfloat16")
     assert_the_flow_is_reduced_from_the_large_frames(project)
-    assert_jobs_used_the_card(simulated, kernels_of_a_curve("bfloat16"))
+    assert_jobs_used_the_card(simulated, kernels_of_a_curve())
+    assert_jobs_used_the_card(simulated, {"train": BACKBONE})
 
 
 def test_self_training_segments_a_folder_at_the_preset_gpu(project, simulated, comet):

@@ -31,7 +31,7 @@ from lrtl.train.loop import (
     take_step,
     update_average,
 )
-from lrtl.train.runs import settings_text
+from lrtl.train.runs import network_settings, save_run, settings_text
 from lrtl.train.samples import Motion
 from lrtl.train.segmenter import train
 from tests.conftest import repeatable_bytes
@@ -434,3 +434,29 @@ def test_a_training_averages_after_its_first_step_and_every_so_many(motions, tmp
     began = NETWORKS[NETWORK.network](NETWORK).state_dict()
     saved = load_file(tmp_path / "run" / PRODUCTS[0])  # the average, which stayed where it was
     assert all(torch.equal(began[name], value) for name, value in saved.items())
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("network", ["maskformer_dino", "maskformer_resnet"])
+def test_maskformer_gives_half_precision_only_to_a_frozen_backbone(network, tiny_backbones):
+    config = NetworkConfig(network, 16, 3, (32, 32), "area", "released", tiny_backbones[network])
+    model, trained, frozen = NETWORKS[network](config), set(), set()
+    for kinds, whole in ((trained, [model]), (frozen, getattr(model.backbone, "keys", []))):
+        for part in (part for one in whole for part in one.modules()):
+            if isinstance(part, nn.Linear | nn.Conv2d):
+                part.register_forward_hook(lambda *call, kinds=kinds: kinds.add(call[2].dtype))
+    with torch.no_grad(), torch.autocast("cpu", torch.bfloat16):
+        assert model(torch.zeros(1, 3, 32, 32)).dtype == torch.float32
+    assert trained == {torch.float32}
+    assert frozen == ({torch.bfloat16} if network == "maskformer_dino" else set())
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["float32", "bfloat16"])
+def test_a_backbone_is_loaded_in_the_precision_of_its_training(name, tiny_backbones, tmp_path):
+    network = "maskformer_dino"
+    config = NetworkConfig(network, 16, 3, (32, 32), "area", "released", tiny_backbones[network])
+    settings = {"network": network_settings(config), "computed_in": [name]}
+    save_run(tmp_path, NETWORKS[network](config), settings_text(settings))
+    model, _ = load_run(tmp_path / PRODUCTS[0], config.backbone_weights)
+    assert model.backbone.is_half == (name == "bfloat16")
