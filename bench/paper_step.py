@@ -34,7 +34,7 @@ from lrtl.train.segmenter import train_segmenter
 from lrtl.train.survey import survey
 
 FRAMES, COPIES = 42, 12
-STEPS, BATCHES = 250, 7  # a run of that length writes no checkpoint
+STEPS, BATCHES = 175, 15
 THREADS = 4  # as the rule `train` has on a GPU
 
 
