@@ -1,7 +1,6 @@
 """The notebooks of examples/ run, cell by cell; what they show was drawn by them."""
 
 import json
-from importlib.util import find_spec
 from pathlib import Path
 
 import matplotlib.pyplot as plt
@@ -19,8 +18,7 @@ def test_notebooks_run(notebook, monkeypatch):
     code = [cell for cell in cells if cell["cell_type"] == "code"]
     names: dict = {}
     for source in ("".join(cell["source"]) for cell in code):
-        if "import xarray" not in source or find_spec("xarray"):  # lrtl does not depend on it
-            exec(source, names)  # as Jupyter does
+        exec(source, names)  # as Jupyter does
     drawn = sum("image/png" in output.get("data", {}) for c in code for output in c["outputs"])
     assert drawn == len(plt.get_fignums()) > 0
     plt.close("all")

@@ -33,7 +33,7 @@ from zarr.storage import LocalStore
 from lrtl.files.formats import FORMAT, LaterFormatError, check_format, same_store
 from lrtl.files.precisions import CHECK, serves
 from lrtl.files.shards import is_intact, shard_of
-from lrtl.files.whole import check_folder, write_sums
+from lrtl.files.whole import check_folder, unlisted_in, write_sums
 
 MISSING = np.iinfo(np.int16).min
 NO_INDEX = -1  # fills counts and indices, which `_FillValue` would turn into floats in xarray
@@ -101,6 +101,9 @@ class Store:
         """
         if Path(path).is_dir() and any(Path(path).iterdir()) and not (path / "zarr.json").exists():
             raise ValueError(f"{path} is not a Zarr store; choose another folder")
+        if other := unlisted_in(Path(path)):
+            remedy = "move it, or choose another folder"
+            raise ValueError(f"{path} has files that lrtl did not write, such as {other}; {remedy}")
         partial = Path(f"{path}.partial")
         flags = {"shape": tuple(units.values()), "dtype": "bool", "dimensions": list(units)}
         layout = _with_rows(layout | {"done": flags}, len(attributes.get("repeats", [])))

@@ -104,6 +104,13 @@ def remove_recorded(folder: Path) -> None:
     remove_empty(folder)
 
 
+def remove_if_recorded(path: Path) -> None:
+    """Delete a file and the checksum beside it, if the file has that checksum."""
+    if has_checksum(path, (listed_sums(sum_of(path)) or {}).get(path.name)):
+        path.unlink()
+        sum_of(path).unlink()
+
+
 def remove_empty(folder: Path) -> None:
     """Delete the folders without any file in and below a folder."""
     for parent, _, _ in folder.walk(top_down=False):
@@ -138,6 +145,14 @@ def sha256_of_folder(folder: Path) -> str:
     return (
         sha256_of(record) if record.exists() else hashlib.sha256(_sums(folder).encode()).hexdigest()
     )
+
+
+def unlisted_in(folder: Path) -> str | None:
+    """Name a visible file of a folder that its checksums do not list."""
+    listed = {SUMS, *(listed_sums(folder / SUMS) or ())}
+    files = (path for path in folder.rglob("[!.]*") if not path.is_dir())
+    names = (path.relative_to(folder).as_posix() for path in files)
+    return next((name for name in names if name not in listed), None)
 
 
 def _unrecorded_in(folder: Path) -> str | None:

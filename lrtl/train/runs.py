@@ -8,15 +8,19 @@ from safetensors.torch import save
 from torch import nn
 
 from lrtl.files.sources import checked_sha256
-from lrtl.files.whole import whole_file
+from lrtl.files.whole import remove_if_recorded, whole_file
 from lrtl.inference.runs import CONFIG, WEIGHTS
 from lrtl.settings.stages import PACE, NetworkConfig, TrainConfig
 
 
 def save_run(run: Path, model: nn.Module, settings: str) -> None:
     """Write a network's weights and its settings, as `settings_text` gives them, to a folder."""
-    for stale in run.glob("foreground.csv*"):  # it describes the weights that are replaced
-        stale.unlink()
+    shares = run / "foreground.csv"  # it describes the weights that are replaced
+    remove_if_recorded(shares)
+    if shares.exists():
+        print(
+            f"{shares} is kept, because lrtl did not write it. Check that it suits the new weights."
+        )
     with whole_file(run / CONFIG) as path:
         path.write_text(settings)
     save_weights(run / WEIGHTS, model)

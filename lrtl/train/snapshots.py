@@ -9,6 +9,7 @@ from torch import nn
 
 from lrtl.files.digests import digest_of
 from lrtl.files.runs import SNAPSHOT_SUMS, SNAPSHOTS, snapshot_name
+from lrtl.files.whole import remove_if_recorded
 from lrtl.train.runs import save_weights
 
 MAX_SNAPSHOTS = 20  # with the last weights; 5,000 steps then have the authors' interval of 250
@@ -56,9 +57,10 @@ class Snapshots:
         The waiting ones stay until `discard`, so that a kill loses none.
         """
         target = self.run / SNAPSHOTS
-        shutil.rmtree(target, ignore_errors=True)
+        for earlier in target.glob("step*.safetensors"):
+            remove_if_recorded(earlier)
         self.folder.mkdir(parents=True, exist_ok=True)  # the workflow expects even an empty one
-        shutil.copytree(self.folder, target)
+        shutil.copytree(self.folder, target, dirs_exist_ok=True)
         steps, sums = [], {}
         for step in self.state["steps"]:
             name = f"{SNAPSHOTS}/{snapshot_name(step)}"

@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+import xarray
 import zarr
 
 import lrtl
@@ -74,7 +75,6 @@ def test_a_missing_frame_has_the_fill_value(tmp_path, monkeypatch, columns, was_
 
 
 def test_xarray_reads_a_missing_frame_as_nan_and_keeps_indices_whole(tmp_path):
-    xarray = pytest.importorskip("xarray")
     begin(tmp_path / "t.zarr", [0], excerpts="1x0").finish()
     tracks = xarray.open_zarr(tmp_path / "t.zarr")
     assert tracks["query"][0, :, : int(tracks["count"][0])].values.tolist() == START.tolist()

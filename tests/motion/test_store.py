@@ -53,6 +53,14 @@ def test_a_folder_of_somebody_else_is_not_replaced(tmp_path):
         FlowStore.build(tmp_path, 2, (20, 30), GAPS)
 
 
+def test_a_store_with_a_users_file_is_not_replaced(tmp_path):
+    FlowStore.build(tmp_path / "flow.zarr", 2, (20, 30), GAPS).finish()
+    FlowStore.build(tmp_path / "flow.zarr", 2, (20, 30), GAPS).finish()
+    (tmp_path / "flow.zarr/notes.txt").write_text("mine")
+    with pytest.raises(ValueError, match=r"notes\.txt"):
+        FlowStore.build(tmp_path / "flow.zarr", 2, (20, 30), GAPS)
+
+
 def test_flow_out_of_range_is_saturated_and_counted(tmp_path, capsys):
     """A whip pan, by an estimator that follows it, stops no pipeline."""
     fast = np.full((2, 20, 30), 3.5, np.float32)
