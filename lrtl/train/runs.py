@@ -19,7 +19,7 @@ def save_run(run: Path, model: nn.Module, settings: str) -> None:
     remove_if_recorded(shares)
     if shares.exists():
         print(
-            f"{shares} is kept, because lrtl did not write it. Check that it suits the new weights."
+            f"{shares} is not lrtl's, so it is kept. Check that it suits the new weights."
         )
     with whole_file(run / CONFIG) as path:
         path.write_text(settings)
