@@ -51,7 +51,7 @@ def score_components(components: Tensor, sides: np.ndarray, ids: np.ndarray) -> 
         (S, 2) float64: J of the cut's better side, and `soft_oracle_jaccard`.
     """
     where, truth, seen = components.device, any_object(ids), ids != VOID
-    total, counted = np.count_nonzero(truth), np.count_nonzero(seen)
+    total, counted = int(np.count_nonzero(truth)), int(np.count_nonzero(seen))
     regions = torch.from_numpy(np.stack([truth, seen])).to(where, non_blocking=where.type == "cuda")
     regions = regions.flatten(1).float()[None]  # (1, 2, HW)
     soft = F.interpolate(components.contiguous(), ids.shape, mode="bilinear").flatten(2)
