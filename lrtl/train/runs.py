@@ -18,9 +18,7 @@ def save_run(run: Path, model: nn.Module, settings: str) -> None:
     shares = run / "foreground.csv"  # it describes the weights that are replaced
     remove_if_recorded(shares)
     if shares.exists():
-        print(
-            f"{shares} is not lrtl's, so it is kept. Check that it suits the new weights."
-        )
+        print(f"{shares} is not lrtl's, so it is kept. Check that it suits the new weights.")
     with whole_file(run / CONFIG) as path:
         path.write_text(settings)
     save_weights(run / WEIGHTS, model)
