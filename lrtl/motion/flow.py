@@ -30,11 +30,10 @@ from lrtl.motion.parts import Part
 from lrtl.motion.repeats import refuse_repeats
 from lrtl.motion.store import FlowStore
 from lrtl.motion.workers import Workers, open_workers
+from lrtl.motion.writing import write_behind
 from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.methods import ESTIMATORS, IMPORTED
 from lrtl.settings.stages import FlowConfig
-
-WRITERS = 4  # threads; a large GPU estimates a pair in less time than one thread stores it
 
 type Pair = tuple[int, int]  # the frames from which and to which a flow leads
 
@@ -166,10 +165,8 @@ def _fill(
         store.write(gaps.index(pair[1] - pair[0]), pair[0], reduce_flow(flow, size))
 
     flows = _estimate(frames, input_size, pairs, gaps, workers)
-    with ThreadPoolExecutor(WRITERS, "lrtl-write") as writers:
-        written = writers.map(write, pairs, flows, buffersize=2 * workers.batch)
-        for _ in tqdm(written, f"flow {frames.name}", len(pairs), unit="pair"):
-            pass
+    bar = tqdm(total=len(pairs), desc=f"flow {frames.name}", unit="pair")
+    write_behind(write, pairs, flows, workers.batch, bar)
 
 
 def _estimate(

@@ -4,7 +4,6 @@ The points of a query frame form a grid of `stride` px whose offset cycles from 
 are tracked `radius` = f frames either way, a window of T = 2f + 1 frames.
 """
 
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, replace
 from functools import partial
 from pathlib import Path
@@ -32,6 +31,7 @@ from lrtl.motion.repeats import refuse_repeats, without_repeats
 from lrtl.motion.shared import share_tracks
 from lrtl.motion.store import TrackStore
 from lrtl.motion.windows import Tracker, Window, track_window, tracked_window
+from lrtl.motion.writing import write_behind
 from lrtl.settings.comparing import DEFAULTS
 from lrtl.settings.excerpts import tracks_excerpts
 from lrtl.settings.methods import IMPORTED, TRACKERS
@@ -132,10 +132,8 @@ def _track_frames(
     def write(frame: int, tracks: tuple[np.ndarray, np.ndarray]) -> None:
         store.write(frame, *tracks, *windows[frame])
 
-    with ThreadPoolExecutor(1, "lrtl-write") as writer:
-        written = writer.map(write, todo, map(track, todo), buffersize=1)
-        for _ in tqdm(written, f"tracks {store.path.parent.name}", len(todo), unit="frame"):
-            pass
+    bar = tqdm(total=len(todo), desc=f"tracks {store.path.parent.name}", unit="frame")
+    write_behind(write, todo, map(track, todo), 1, bar)
 
 
 def _compare_precisions(tracker: Any, config: TracksConfig) -> Figures:
