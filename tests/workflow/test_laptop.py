@@ -151,7 +151,8 @@ def test_the_recipe_on_stored_features_is_that_of_the_preset_paper(row):
         / paper["training"]["steps"]
     )
     assert laptop["losses"] == paper["losses"] | {"smoothness_ramp": ramp}
-    assert recipe["training"] == paper["training"] | {"workers": 0}
+    # The recipe keeps the precision of the figures that were measured with it.
+    assert recipe["training"] == paper["training"] | {"workers": 0, "precision": "float32"}
 
 
 @pytest.mark.parametrize("preset", ["paper", "gpu"])
