@@ -4,6 +4,9 @@ import numpy as np
 import pytest
 import torch
 
+from lrtl.datasets import davis
+from lrtl.files.archive import Archive
+from lrtl.files.images import resize_frame
 from lrtl.machine import precision as machine
 from lrtl.motion.estimators.raft import Raft, RaftFlow
 from lrtl.motion.flow import estimate_flow
@@ -154,3 +157,19 @@ def test_flow_that_float16_moves_is_computed_in_float32(tensor_cores, flow, monk
     assert found.attributes["precision"] == "float32"
     assert found.attributes["precision_check"]["median_px"] > 0.05
     assert (found.read(1, 2) == exact.read(1, 2)).all()
+
+
+@pytest.mark.long
+@pytest.mark.real_data
+def test_pretrained_raft_small_in_float16_is_within_a_fiftieth_of_a_pixel(mirror):
+    archive, size = Archive(mirror / davis.ARCHIVE), (240, 424)
+    names = archive.frames(davis.FRAMES, "dog", (".jpg",))[30:33:2]
+    frames = [resize_frame(archive.image(name, "RGB"), size) for name in names]
+    flows = []
+    for precision in ("float16", "float32"):
+        raft = RaftFlow(
+            FlowConfig("raft_small", size, (2,), 20, precision, mirror / "raft-small.pth")
+        )
+        flows.append(raft.flow(*([raft.encode(frame)] for frame in frames)))
+    assert np.abs(flows[1]).mean() > 1
+    assert 0 < np.linalg.norm(flows[0] - flows[1], axis=1).mean() < 0.02
