@@ -29,6 +29,11 @@ class Digest(NamedTuple):
     frames: str  # of the subfolder `frames` alone, if there is one; else the same as `data`
     intact: bool | None  # whether it matches the checksums written with it; None without any
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether there is no data, as in a folder after a purge of its disk."""
+        return self.data == _sha256("")
+
 
 def digest_of(path: Path, is_input: bool = False) -> Digest | None:
     """Hash a file or folder. The result is None if it does not exist.

@@ -264,7 +264,7 @@ class Verdicts:
             record = None  # adoption compares the sequence with today's reading of its folder
         if record and self._has_no_repeats(job, record, found[job.name]):
             record = None
-        if damaged := [path for path, digest in found.items() if digest.intact is False]:
+        if damaged := [path for path, digest in found.items() if _is_damaged(job, digest)]:
             adoption.refuse_later_format(job, home)
             if job.name in damaged or not record:
                 return Verdict(reasons=(f"{damaged[0]} differs from its checksum",), altered=True)
@@ -376,6 +376,12 @@ def begun_path(job: Job) -> Path:
     """Find the file that describes a job's unfinished work."""
     home = job.home
     return home.with_name(f".{home.name}.begun")
+
+
+def _is_damaged(job: Job, digest: Digest) -> bool:
+    """Judge an output by its checksums. Nothing opens a store or a sequence that has lost them."""
+    needs_sums = job.step.writes_frames or job.name.endswith(".zarr")
+    return digest.intact is False or (digest.intact is None and (needs_sums or digest.is_empty))
 
 
 def _within(job: Job, kept: Path | None, path: str) -> str:

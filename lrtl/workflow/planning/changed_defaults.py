@@ -14,6 +14,7 @@ import lrtl
 from lrtl.compat.faults import fault_of
 from lrtl.files.formats import migrate_run
 from lrtl.files.tables import read_csv
+from lrtl.files.whole import SUMS, check_record
 from lrtl.settings.comparing import TRAINED_BY, canonical, differing, unread_settings
 from lrtl.settings.config import converted
 from lrtl.settings.excerpts import GAPS, gaps_in, split_name
@@ -161,7 +162,7 @@ class ChangedDefaults:
 
     def _of_record(self, job: Job) -> Lines:
         """Compare the job of a table, of masks or of a sequence with its finished output."""
-        if not job.home.exists():
+        if not job.home.exists() or self._is_damaged(job):  # a purge may have left its folders
             return
         record, verb, flags = read_record(job.home), job.command.verb, job.command.flags
         version = record and record.code and record.code["version"]
@@ -180,6 +181,9 @@ class ChangedDefaults:
                 rows = [*table["experiment"][table["source"] == "measured"]]
                 if rows and {*rows} < {*today}:
                     yield ("tables", dataset), rows
+
+    def _is_damaged(self, job: Job) -> bool:
+        return job.home.is_dir() and any(fault for _, fault in check_record(job.home / SUMS, ""))
 
     def _changes_frames(self, job: Job) -> bool:
         was, key = self.verdicts.digest(job.name), self.verdicts.key_of(job, Lineage())
