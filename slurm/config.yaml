@@ -10,44 +10,20 @@ default-resources:
   - disk_mb=1000  # Slurm ignores it; without it, Snakemake measures the inputs of every job
   # - slurm_account=ACCOUNT
   # - slurm_partition=PARTITION
+  # These three reach exactly the jobs that need a GPU.
+  # - gpu_partition=gpu
+  # - gpu_model=v100-32
+  # - gpu_option=gres  # ask with --gres=gpu:MODEL:1, in place of --gpus=MODEL:1
 
 set-resources:
-  # These are all rules that use a GPU. Remove the # of what your site needs, in all four blocks.
-  components: &gpu {
-    # gpu_model: a100,
-    # slurm_partition: gpu,
-  }
-  features: *gpu
-  predict: *gpu
-  refinement_sheet: *gpu
-  score_checkpoint: *gpu
-  score_selection: *gpu
-  score_snapshots: *gpu
-  speed: *gpu
-  stills: *gpu
-  # Only some jobs of these rules use a GPU. None sends the others to the cluster's default partition.
-  flow: &pretrained {
-    # gpu_model: "'a100' if 'resources/weights/' in str(input) else None",
-    # slurm_partition: "'gpu' if 'resources/weights/' in str(input) else None",
-  }
-  flow_part: *pretrained
-  merge: *pretrained
-  exact_segment: {
-    # gpu_model: "'a100' if (wildcards.dataset, wildcards.method) == ('movi', 'lrtl') else None",
-    # slurm_partition: "'gpu' if (wildcards.dataset, wildcards.method) == ('movi', 'lrtl') else None",
-  }
-  # The jobs below get at most a day, and keep their work for the next attempt if time runs out.
+  # These jobs get at most a day, and keep their work for the next attempt if time runs out.
   # They keep a partition's shorter limit by themselves. For that of a QOS, set `runtime` in minutes.
-  # All trackers that read frames get a GPU, your own too, except long_dis and the rendered tracks.
   tracks: &tracks {
-    # gpu_model: "'a100' if 'results/features/' in str(input) or not ('results/flow/' in str(input) or 'Tracks/' in str(input) or wildcards.tracks.startswith(('long_dis', 'rendered'))) else None",
-    # slurm_partition: "'gpu' if 'results/features/' in str(input) or not ('results/flow/' in str(input) or 'Tracks/' in str(input) or wildcards.tracks.startswith(('long_dis', 'rendered'))) else None",
     # runtime: 240,
   }
   tracks_part: *tracks
   # Two minutes before its time is up, training saves a checkpoint and fails.
   train: &training {
-    <<: *gpu,
     slurm_extra: "'--signal=TERM@120'",
     # runtime: 240,
   }

@@ -394,6 +394,9 @@ def test_the_miniature_of_the_default_preset_through_slurm(
     (site / "sbatch").chmod(0o755)
     for variable in ("PYTHONPATH", "PATH"):
         monkeypatch.setenv(variable, str(site), prepend=os.pathsep)
+    profile = checkout / "slurm/config.yaml"
+    stated = "- gpu_option=gres\n  - gpu_partition=main\n  - mem_mb_per_cpu=100\n  - runtime=60"
+    profile.write_text(profile.read_text().replace("- runtime=60", stated))
     run = snakemake(checkout, *THROUGH_SLURM, "--jobs=2", TABLE, config=["preset=paper"])
     assert run.returncode == 0, run.stdout + run.stderr
     assert_whole_table(checkout)
@@ -483,7 +486,7 @@ def test_masks_and_scores_through_slurm(checkout, slurm, demo_run, monkeypatch):
     """With stand-ins for GPUs, to the bytes of a local run; a training follows below."""
     monkeypatch.setenv("LRTL_DEVICE", "cpu")
     for rules in (checkout / "workflow/rules").glob("*.smk"):  # bytes depend on threads
-        rules.write_text(rules.read_text().replace("1 if not ON_GPU else 4", "1"))
+        rules.write_text(rules.read_text().replace("1 if not ON_GPU else GPU_THREADS", "1"))
     scores, config = "results/scores/demo/proposals/seed0.csv", ["sequences=comet", "preset=paper"]
     run = snakemake(checkout, *THROUGH_SLURM, scores, config=config)
     assert run.returncode == 0, run.stdout + run.stderr

@@ -7,6 +7,7 @@ from typing import Any
 
 from lrtl.workflow.adapter.internals import (
     INSTALL_TESTED_PLUGIN,
+    as_workflow_error,
     require,
     unsupported,
     wrap,
@@ -18,6 +19,7 @@ from lrtl.workflow.planning.lengths import with_lengths
 from lrtl.workflow.slurm import bundles
 from lrtl.workflow.slurm.job_states import Watch
 from lrtl.workflow.slurm.queued import note_call
+from lrtl.workflow.slurm.requests import with_enough_memory, with_gpu_request
 from lrtl.workflow.slurm.site_limits import Partitions, Refusals
 from lrtl.workflow.slurm.submission import SUBMISSION
 
@@ -40,11 +42,14 @@ class SlurmCall:
         self.is_following = False
 
     @property
+    def submits(self) -> bool:
+        """Whether this call submits its jobs to Slurm."""
+        return writes(self.workflow) and self.workflow.executor_plugin.name == "slurm"
+
+    @property
     def is_followed(self) -> bool:
-        """Whether this call submits its jobs to Slurm, and waits for them."""
-        submits_only = self.workflow.remote_execution_settings.immediate_submit
-        is_slurm = writes(self.workflow) and self.workflow.executor_plugin.name == "slurm"
-        return is_slurm and not submits_only
+        """Whether it also waits for them."""
+        return self.submits and not self.workflow.remote_execution_settings.immediate_submit
 
     @property
     def bundles(self) -> bool:
@@ -61,14 +66,20 @@ class SlurmCall:
                 self.short_seconds.setdefault(node, bundles.short_seconds(job))
 
     def follow(self) -> None:
-        """Watch this call's jobs and let a later call find them, unless they are to outlive it."""
-        if self.is_following or not self.is_followed:
+        """Submit as the site asks. Watch the jobs too, unless they are to outlive this call."""
+        if self.is_following or not self.submits:
             return
         self.is_following = True
         scheduler = self.workflow.scheduler
         require(scheduler, SCHEDULER_INTERNALS)
         executor = scheduler._executor
         require(executor, EXECUTOR_INTERNALS, INSTALL_TESTED_PLUGIN)
+        wrap(executor, "run_jobs", self._run_as_site_asks)
+        wrap(executor, "format_job_exec", bundles.format_command)
+        wrap(executor, "report_job_submission", bundles.report_each)
+        wrap(executor, "report_job_error", bundles.report_each)
+        if not self.is_followed:
+            return
         note_call(executor.run_uuid, scheduler.running)
         if self.bundles:
             self._bundle_jobs(scheduler, executor)
@@ -76,6 +87,23 @@ class SlurmCall:
         executor.check_active_jobs = partial(refusals.check_active_jobs, watch.check_active_jobs)
         wrap(executor, "report_job_error", refusals.report_job_error)
         wrap(executor, "run_jobs", watch.run_jobs)
+
+    def _run_as_site_asks(self, submit: Callable[[list[Any]], None], jobs: list[Any]) -> None:
+        with as_workflow_error():
+            submissions = [*map(self._as_site_asks, jobs)]
+        submit(submissions)
+
+    def _as_site_asks(self, job: Any) -> Any:
+        """Give a job or bundle the site's request for a GPU, and lrtl's own jobs their memory."""
+        bundle = job if isinstance(job, bundles.Bundle) else bundles.Bundle([job])
+        stated = dict(job.resources.items())
+        resources = with_gpu_request(stated)
+        if bundle.largest in self.workflow.lrtl_adapter.described:
+            resources = with_enough_memory(resources, job.threads)
+        if resources == stated:
+            return job
+        bundle.ask_for(resources)
+        return bundle
 
     def _bundle_jobs(self, scheduler: Any, executor: Any) -> None:
         """Have short jobs share submissions, and `--jobs` count those."""
@@ -104,9 +132,6 @@ class SlurmCall:
         for name in SELECTORS:
             wrap(scheduler, name, select_jobs)
         wrap(executor, "run_jobs", bundler.run_jobs)
-        wrap(executor, "format_job_exec", bundles.format_command)
-        wrap(executor, "report_job_submission", bundles.report_each)
-        wrap(executor, "report_job_error", bundles.report_each)
 
 
 def user_minutes(workflow: Any, node: Any) -> int | None:

@@ -69,13 +69,18 @@ def describe_submissions(jobs: Sequence[Job]) -> str:
 
 
 class Bundle:
-    """Stands for some of Snakemake's jobs while the executor submits them with a time limit."""
+    """Stands for some of Snakemake's jobs while the executor submits them with other resources."""
 
-    def __init__(self, nodes: list[Any], minutes: int) -> None:
+    def __init__(self, nodes: list[Any], minutes: int | None = None) -> None:
         self.nodes = nodes
         self.largest = max(nodes, key=lambda node: node.resources.get("mem_mb") or 0)
-        resources = self.largest.resources
-        self.resources = type(resources)(fromdict=dict(resources.items()) | {"runtime": minutes})
+        self.resources = self.largest.resources
+        if minutes:
+            self.ask_for(dict(self.resources.items()) | {"runtime": minutes})
+
+    def ask_for(self, resources: dict[str, Any]) -> None:
+        """Replace the resources of the submission. The jobs keep their own."""
+        self.resources = type(self.resources)(fromdict=resources)
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.largest, name)

@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import Any
 
 from lrtl.workflow.slurm.job_states import SlurmError, clusters_of, slurm
+from lrtl.workflow.slurm.requests import partition_of
 
 # Such as QOSMaxSubmitJobPerUserLimit and AssocGrpSubmitJobsLimit, or the controller's MaxJobCount.
 QUEUE_IS_FULL = re.compile(r"\w*(?:Max|Grp)SubmitJob\w*|unable to accept job|job queue full")
@@ -37,7 +38,7 @@ class Partitions:
         """Give the longest time limit with which a job can start, if there is one."""
         if clusters_of(job):
             return None
-        names = str(job.resources.get("slurm_partition") or self.default).split(",")
+        names = str(partition_of(job.resources) or self.default).split(",")
         limits = [self.minutes.get(name) for name in names]
         return max(filter(None, limits)) if all(limits) else None
 

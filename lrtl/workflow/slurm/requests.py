@@ -1,0 +1,53 @@
+"""Ask Slurm for a job's GPU and memory in the way of a site.
+
+A profile states `gpu_partition`, `gpu_model` and `gpu_option` once, as default resources. They
+change the submission of a job that has the resource `gpu`, and of no other.
+"""
+
+import math
+import shlex
+from collections.abc import Mapping
+from typing import Any
+
+OPTIONS = ("gpus", "gres")  # of sbatch
+
+
+def partition_of(resources: Mapping[str, Any]) -> str | None:
+    """Name the partition of a job, unless that is the cluster's default."""
+    return (resources.get("gpu") and resources.get("gpu_partition")) or resources.get(
+        "slurm_partition"
+    )
+
+
+def with_gpu_request(resources: Mapping[str, Any]) -> dict[str, Any]:
+    """Rewrite a job's resources so that the Slurm plugin asks for its GPU as the site has stated.
+
+    Raises:
+        ValueError: `gpu_option` is neither gpus nor gres.
+    """
+    stated = dict(resources)
+    option = stated.get("gpu_option") or OPTIONS[0]
+    if option not in OPTIONS:
+        raise ValueError(f"gpu_option is {option} in the Slurm profile; set it to gpus or gres")
+    if partition := partition_of(stated):
+        stated["slurm_partition"] = partition
+    model, count = stated.pop("gpu_model", None), stated.get("gpu")
+    if "gpu" in str(stated.get("gres", "")):  # the rule has its own request
+        return stated | {"gpu": 0}
+    if not count or (option == "gpus" and not model):
+        return stated
+    cards = f"{model}:{count}" if model else str(count)
+    request = shlex.quote(f"gpu:{cards}" if option == "gres" else cards)
+    # The plugin's own resources take no model with a hyphen, and it would add --gpus to them. In
+    # `slurm_extra`, it looks for an option's name before a space or =, so the name is quoted.
+    extra = f"{stated.get('slurm_extra') or ''} '--{option}'={request}".strip()
+    return stated | {"gpu": 0, "slurm_extra": extra}
+
+
+def with_enough_memory(resources: Mapping[str, Any], threads: int) -> dict[str, Any]:
+    """Raise a site's `mem_mb_per_cpu` to the job's `mem_mb`, which the plugin ignores beside it."""
+    if not (per_core := resources.get("mem_mb_per_cpu")):
+        return dict(resources)
+    cores = max(resources.get("cpus_per_task") or threads, 1)
+    needed = math.ceil((resources.get("mem_mb") or 0) / cores)
+    return {**resources, "mem_mb_per_cpu": max(per_core, needed)}
