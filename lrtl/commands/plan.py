@@ -16,8 +16,11 @@ from pathlib import Path
 import pandas as pd
 
 from lrtl.commands.jobs import SNAKEMAKE, environment
+from lrtl.machine.cores import usable_cores
 from lrtl.machine.timings import processor
 from lrtl.workflow.jobs import PLAN_FILE, Command, Job
+from lrtl.workflow.local_gpus import find_gpus
+from lrtl.workflow.planning.duration import describe_duration
 from lrtl.workflow.planning.estimates import describe_total, estimate_each, sum_by_rule, tabulate
 from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.lengths import describe_guesses
@@ -39,7 +42,7 @@ def plan(
     configfile: tuple[str, ...] = (),
     profile: str | None = None,
 ) -> None:
-    """Estimate the hours, disk space and memory of each rule, and the submissions on Slurm.
+    """Estimate the hours, disk space and memory of each rule, and how long the call takes here.
 
     Each table of a paper also gets its price, alone and on top of the DAVIS table. The preflight
     check runs too.
@@ -57,11 +60,13 @@ def plan(
     ]
     with _showing_progress():
         jobs, notices = read_dry_run([*targets, *options], Path())
-        estimates = estimate_each(jobs, Path())
+        estimates = estimate_each(jobs, Path(), on_cluster=bool(profile))
         prices = _describe_prices(jobs, estimates, options)
     print(as_text(sum_by_rule(estimates), *prices), *describe_guesses(jobs, Path()), sep="\n")
     if jobs:
-        print(f"\n{describe_submissions(jobs)}")
+        gpus = None if profile else find_gpus()
+        duration = describe_duration(JobGraph(jobs), estimates, gpus, usable_cores())
+        print("", duration, describe_submissions(jobs), sep="\n")
     if not any(HEADING in notice for notice in notices):
         is_listed = any(notice.startswith(LIST_HEADINGS) for notice in notices)
         notices.append(f"The preflight check found nothing {'else ' * is_listed}missing.")

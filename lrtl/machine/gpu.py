@@ -27,6 +27,8 @@ CAPABILITIES = {"cu132": (7.5, 99.0), "cu126": (5.0, 9.0)}
 CUDA_LIBRARY = re.compile("nvidia-(cu|nccl|nvjitlink|nvshmem|nvtx)")  # packages that torch needs
 BUILD_NAME = re.compile(r"cpu|cu\d{3}|rocm[\d.]+")
 MIG_CAPABILITY = 8.0  # Ampere is the first that can be divided into instances
+VISIBLE = "CUDA_VISIBLE_DEVICES"
+SLICE = re.compile(r"MIG (\S*?(\d+)gb\S*)\s.*UUID: (MIG-[^)]+)")  # a line of `nvidia-smi -L`
 QUERY_SECONDS, PATIENT_SECONDS, PROBE_SECONDS = 4, 60, 20
 PROBE = """
 import json, sys, torch
@@ -54,6 +56,11 @@ class Card(NamedTuple):
     memory_gb: float
     free_gb: float
 
+    @property
+    def is_slice(self) -> bool:
+        """Whether it is an instance of a card that MIG has divided."""
+        return self.uuid.startswith("MIG-")
+
 
 def list_cards(patient: bool = False) -> list[Card]:
     """List the GPUs that this process may use, or none if there is no working driver.
@@ -68,8 +75,9 @@ def list_cards(patient: bool = False) -> list[Card]:
     fields = "index,name,uuid,driver_version,memory.total,memory.free"
     seconds = PATIENT_SECONDS if patient else QUERY_SECONDS
     try:
-        rows = _query(f"{fields},compute_cap", seconds)
-        rows = rows or [[*row, ""] for row in _query(fields, seconds)]
+        rows = query(f"{fields},compute_cap", seconds)
+        rows = rows or [[*row, ""] for row in query(fields, seconds)]
+        listing = _run(["nvidia-smi", "-L"], seconds).stdout if rows else ""
     except subprocess.TimeoutExpired:
         if patient:
             raise TimeoutError(f"nvidia-smi has not answered in {seconds} seconds") from None
@@ -79,7 +87,28 @@ def list_cards(patient: bool = False) -> list[Card]:
         sizes = ((_number(size) or 0) / 1024 for size in (memory, free))
         series = int(_number(driver.partition(".")[0]) or 0)
         cards[index] = Card(name, uuid, series, _number(capability), *sizes)
-    return _visible(cards)
+    return _in_slices(_visible(cards), listing)
+
+
+def _in_slices(cards: list[Card], listing: str) -> list[Card]:
+    """Replace each divided card by its visible MIG instances, which have their own memory."""
+    blocks, found = re.split(r"(?m)^GPU ", listing), []
+    for card in cards:
+        block = next((block for block in blocks if f"{card.uuid})" in block), "")
+        slices = [
+            card._replace(
+                name=f"{card.name} MIG {kind}",
+                uuid=uuid,
+                memory_gb=float(size),
+                free_gb=float(size),
+            )
+            for kind, size, uuid in SLICE.findall(block)
+        ]
+        found += slices or [card]
+    names = [name.strip() for name in os.environ.get(VISIBLE, "").split(",")]
+    if any(card.is_slice and card.uuid in names for card in found):
+        return [card for card in found if card.uuid in names]
+    return found
 
 
 def _visible(cards: dict[str, Card]) -> list[Card]:
@@ -88,7 +117,7 @@ def _visible(cards: dict[str, Card]) -> list[Card]:
     CUDA numbers the fastest card first, and nvidia-smi goes by the bus. So among different models,
     an index may mean any card. The id of a MIG instance does not name its card either.
     """
-    if (visible := os.environ.get("CUDA_VISIBLE_DEVICES")) is None:
+    if (visible := os.environ.get(VISIBLE)) is None:
         return [*cards.values()]
     is_one_model = len({card.name for card in cards.values()}) == 1
     is_ordered = is_one_model or os.environ.get("CUDA_DEVICE_ORDER") == "PCI_BUS_ID"
@@ -104,8 +133,9 @@ def _visible(cards: dict[str, Card]) -> list[Card]:
     return [card for index, card in cards.items() if any(may_mean(n, index, card) for n in names)]
 
 
-def _query(fields: str, seconds: float) -> list[list[str]]:
-    command = ["nvidia-smi", f"--query-gpu={fields}", "--format=csv,noheader,nounits"]
+def query(fields: str, seconds: float, about: str = "gpu") -> list[list[str]]:
+    """Ask `nvidia-smi` for some fields of each card or process."""
+    command = ["nvidia-smi", f"--query-{about}={fields}", "--format=csv,noheader,nounits"]
     try:
         done = _run(command, seconds)
     except OSError:

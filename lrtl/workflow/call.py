@@ -19,6 +19,7 @@ from lrtl.workflow.inputs.corrections import describe_corrections
 from lrtl.workflow.inputs.teaching import advise_corrections
 from lrtl.workflow.invocation import Call
 from lrtl.workflow.jobs import PLAN_FILE, Job
+from lrtl.workflow.local_gpus import describe_use
 from lrtl.workflow.planning.changed_defaults import ChangedDefaults
 from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.lengths import with_lengths
@@ -113,7 +114,7 @@ def before_jobs(
     if not call.config[KEY] and (
         changes := [*ChangedDefaults(call.config, call.written, cache.verdicts, planned)]
     ):
-        raise ValueError(describe_stop(changes, jobs, _cost(jobs)))
+        raise ValueError(describe_stop(changes, jobs, _cost(jobs, call)))
     asks_servers = call.config["preflight"] and not call.dry_run
     findings = preflight(jobs, call.on_cluster, call.conda, call.config, asks_servers)
     if any(finding.fatal for finding in findings) and call.config["preflight"] and not call.dry_run:
@@ -124,6 +125,8 @@ def before_jobs(
     if is_local and any(job.uses_gpu for job in jobs) and not any(f.lacks_gpu for f in findings):
         os.environ[GPU_FOUND] = "1"  # if the GPU fails later, a job must not take weeks on the CPU
     texts = notices(cache, planned, call.dry_run)
+    if any(job.uses_gpu for job in jobs) and not call.on_cluster:
+        texts += describe_use(call.gpu_jobs)
     is_listed = call.dry_run and bool(jobs) and PLAN_FILE not in os.environ
     texts += describe_corrections(call.config, cache.verdicts.jobs.values(), jobs)
     texts += advise_corrections(call.config, jobs)
@@ -132,7 +135,7 @@ def before_jobs(
     texts += first_step(jobs) if call.dry_run or findings else []
     texts += [report(findings)] * bool(findings) + overridden
     if is_listed:
-        cost = f"This call needs {_cost(jobs)}. `lrtl plan` estimates each rule."
+        cost = f"This call needs {_cost(jobs, call)}. `lrtl plan` estimates each rule."
         if call.on_cluster:
             cost += f"\n{describe_submissions(jobs)}"
         POSTPONED.texts = [*texts, cost]
@@ -147,7 +150,7 @@ def before_jobs(
         Path(path).write_text(json.dumps(plan, default=str))
 
 
-def _cost(jobs: Sequence[Job]) -> str:
+def _cost(jobs: Sequence[Job], call: Call) -> str:
     from lrtl.workflow.planning.estimates import describe_total, tabulate  # a slow import
 
-    return describe_total(tabulate([*jobs], Path()))
+    return describe_total(tabulate([*jobs], Path(), call.on_cluster))

@@ -14,3 +14,4 @@ class Call(NamedTuple):
     conda: bool
     config: dict[str, Any]  # the checked one
     written: Collection[Keys]  # the settings that the user has written
+    gpu_jobs: int = 1  # that a local call runs at once

@@ -1,5 +1,3 @@
 # Snakemake reads this profile by itself. Options of the command line override it.
 # How software is installed, as with --sdm conda, reruns nothing.
 rerun-triggers: [mtime, params, input, code]
-# This many jobs that use a GPU run at once. With more GPUs, pass --resources gpu=N.
-resources: {gpu: 1}

@@ -11,7 +11,9 @@ def uuid(index: int) -> str:
 
 
 def print_query(flag: str) -> None:
-    """Answer `nvidia-smi --query-gpu=FIELDS`."""
+    """Answer `nvidia-smi --query-gpu=FIELDS`. No card is divided, and no process is listed."""
+    if not flag.startswith("--query-gpu"):
+        return
     for index, free in enumerate(FREE_MIB):
         card = {"index": index, "name": NAME, "uuid": f"GPU-{uuid(index)}"}
         card |= {"driver_version": "580.65", "compute_cap": "{}.{}".format(*CAPABILITY)}

@@ -11,6 +11,7 @@ from lrtl.machine import gpu
 from lrtl.machine.cores import GPU_FOUND
 from lrtl.machine.packages import TRACKER_CODE, Package
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.local_gpus import find_gpus
 from lrtl.workflow.planning import preflight
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
@@ -40,7 +41,9 @@ def machine(tmp_path, monkeypatch):
         monkeypatch.setattr(gpu, "probe", lambda _: (error, []))
         monkeypatch.setattr(Package, "is_installed", lambda _: installed)
 
-    return describe
+    find_gpus.cache_clear()
+    yield describe
+    find_gpus.cache_clear()
 
 
 @pytest.fixture

@@ -14,8 +14,8 @@ from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.settings.excerpts import GAPS, PATTERN as EXCERPTS
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
 from lrtl.settings.subcommands import STEPS
-from lrtl.workflow import adapter, local_jobs
-from lrtl.workflow.planning.costs import frame_memory, time_limit
+from lrtl.workflow import adapter, local_gpus, local_jobs
+from lrtl.workflow.planning.costs import frame_memory, long_first, time_limit
 from lrtl.workflow.inputs.learning import LearningCurves
 from lrtl.workflow.planning.notices import print_new_tables, warn_of_collapses
 from lrtl.workflow.inputs.papers import Papers
@@ -42,6 +42,7 @@ shell.prefix(SHELL_PREFIX)
 ON_GPU = config["presets"][config["preset"]].get("gpu", False)
 ON_GPU |= os.environ.get(CHOSEN_DEVICE, "") not in ("", "cpu")
 IN_BUCKET = workflow.storage_settings.default_storage_provider is not None
+GPU_THREADS = local_gpus.share_gpus(workflow, ON_GPU)
 STARTED = time.time()
 MAX_THREADS = 8  # of a job on one sequence; further cores serve other jobs better
 
@@ -58,6 +59,7 @@ time_limit = partial(time_limit, has_gpu=ON_GPU)
 if workflow.is_main_process:
     time_limit = partial(time_limit, datasets=paths.datasets)
     frame_memory = partial(frame_memory, datasets=paths.datasets)
+    long_first = partial(long_first, datasets=paths.datasets)
 
 
 def gpu_of(step):

@@ -121,7 +121,7 @@ rule speed:
         "benchmarks/speed/{dataset}/{experiment}/seed{seed}.tsv"
     conda:
         "../../envs/lrtl.yaml"
-    threads: 1 if not ON_GPU else 4
+    threads: 1 if not ON_GPU else GPU_THREADS
     resources:
         gpu=gpu_of("speed"),
         mem_mb=memory(8000 if ON_GPU else 2000),

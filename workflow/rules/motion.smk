@@ -35,10 +35,10 @@ rule flow:
         directory("results/flow/{dataset}/{sequence}/{flow}.zarr"),
     log:
         "logs/flow/{dataset}/{sequence}/{flow}.log",
-    priority: 1  # trainings take longest: they, and what they need, go first
+    priority: long_first(1)  # trainings take longest: what they need goes first
     conda:
         "../../envs/lrtl.yaml"
-    threads: cores_per_sequence if not ON_GPU else 4
+    threads: cores_per_sequence if not ON_GPU else GPU_THREADS
     resources:
         gpu=flow_gpu,
         mem_mb=memory(8000 if ON_GPU else cpu_flow_memory),
@@ -100,7 +100,7 @@ rule tracks:
         directory("results/tracks/{dataset}/{sequence}/{tracks}.zarr"),
     log:
         "logs/tracks/{dataset}/{sequence}/{tracks}.log",
-    priority: 2  # they need the most of a GPU, so that trouble shows early
+    priority: long_first(2)  # they need the most of a GPU, so that trouble shows early
     conda:
         lambda wildcards: f"../../envs/{tracker_of(wildcards).environment}.yaml"
     resources:

@@ -56,7 +56,7 @@ rule score_selection:
         "benchmarks/score_selection/{dataset}/{experiment}/seed{seed}.tsv"
     conda:
         "../../envs/lrtl.yaml"
-    threads: 1 if not ON_GPU else 4
+    threads: 1 if not ON_GPU else GPU_THREADS
     resources:
         gpu=gpu_of("score-selection"),
         mem_mb=memory(8000 if ON_GPU else 2000),

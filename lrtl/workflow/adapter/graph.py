@@ -49,6 +49,7 @@ from lrtl.workflow.cache.verdicts import Verdicts
 from lrtl.workflow.call import POSTPONED, before_jobs, settings_used
 from lrtl.workflow.invocation import Call
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.local_gpus import gpu_jobs
 from lrtl.workflow.planning.notices import print_new_tables
 from lrtl.workflow.rules import own_rules
 from lrtl.workflow.slurm import bundles
@@ -261,6 +262,7 @@ class Adapter:
             conda="conda" in {getattr(method, "name", method).lower() for method in methods},
             config=workflow.config,
             written=self.written,
+            gpu_jobs=gpu_jobs(workflow),
         )
 
     def _read_dag(self) -> Verdicts:

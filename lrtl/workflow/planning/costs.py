@@ -49,6 +49,7 @@ TIME_MARGIN, START_MINUTES, MAX_MINUTES = 3, 15, 24 * 60
 # Jobs verify the checksums of all frames that they open. A shared disk reads about 100 MB a second.
 READING_SECONDS_PER_MEGAPIXEL = 0.003
 FULL_HD, FRAMES_PER_HOUR = 1920 * 1088, 108_000
+MIDDLE_FRAMES = 100  # a video of this length is halfway between two levels of priority
 MB_PER_HOUR = 300  # of the names, checksums and packed objects of frames
 
 
@@ -144,12 +145,16 @@ def map_estimates[T](estimate: Callable[[Job], T], jobs: Iterable[Job]) -> list[
     return [*map(of, jobs)]
 
 
+def count_gflop(job: Job, folder: Path) -> float:
+    """Count the arithmetic of a GPU job. It is 0 where that was not traced."""
+    parts = _parts(job, "GPU", footage_of(job, folder), read_costs())
+    return sum(work * (cost.gflop or 0) for work, cost in parts)
+
+
 def hours_without_gpu(job: Job, gflops_per_core: float, threads: int) -> float:
     """Estimate how long a GPU job takes on a CPU of a given speed."""
     costs, footage = read_costs(), footage_of(job, Path())
-    parts = _parts(job, "GPU", footage, costs)
-    if any(cost.gflop for _, cost in parts):
-        gflop = sum(work * (cost.gflop or 0) for work, cost in parts)
+    if gflop := count_gflop(job, Path()):
         return gflop / (gflops_per_core * threads) / 3600
     return (
         sum(work * (cost.seconds or 0) for work, cost in _parts(job, "CPU", footage, costs)) / 3600
@@ -330,6 +335,20 @@ def time_limit(
         return min(limit, MAX_MINUTES) if step.resumes else limit
 
     return minutes
+
+
+def long_first(level: int, datasets: Mapping[str, Any] | None = None) -> Callable[..., float]:
+    """Priority: between `level` and the next, and higher for a longer video.
+
+    So no long video starts last while the other cards idle. `datasets` is that of `time_limit`.
+    """
+
+    def of(wildcards: Any, input: Iterable[str] = ()) -> float:
+        job = Job("", dict(wildcards.items()), {}, Command("", {}), (*map(str, input),))
+        frames = count_frames(with_own_footage(job, datasets or {}), Path())
+        return level + frames / (frames + MIDDLE_FRAMES)
+
+    return of
 
 
 def frame_memory(megabytes: int, datasets: Mapping[str, Any] | None = None) -> Callable[..., int]:

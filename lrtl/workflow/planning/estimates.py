@@ -15,7 +15,9 @@ from lrtl.machine.gpu import list_cards
 from lrtl.machine.timings import Timing, processor, read_timings
 from lrtl.settings.subcommands import STEPS
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.local_gpus import find_gpus
 from lrtl.workflow.planning.costs import amount, estimate_job, map_estimates
+from lrtl.workflow.planning.duration import MEASURED, on_cards
 from lrtl.workflow.planning.lengths import footage_of, with_lengths
 
 SUMMED = ["jobs", "hours", "disk_gb"]
@@ -46,9 +48,9 @@ MAX_TIMINGS = 5  # of earlier jobs that a job is compared with
 SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{PART})?[^/]+)")
 
 
-def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
+def tabulate(jobs: list[Job], folder: Path, on_cluster: bool = False) -> pd.DataFrame:
     """Estimate jobs, with one row per rule, device and source; see `sum_by_rule`."""
-    return sum_by_rule(estimate_each(jobs, folder))
+    return sum_by_rule(estimate_each(jobs, folder, on_cluster))
 
 
 def sum_by_rule(estimates: pd.DataFrame) -> pd.DataFrame:
@@ -63,10 +65,11 @@ def sum_by_rule(estimates: pd.DataFrame) -> pd.DataFrame:
     return groups[SUMMED].sum(min_count=1).join(groups[LARGEST].max()).reset_index()[COLUMNS]
 
 
-def estimate_each(jobs: list[Job], folder: Path) -> pd.DataFrame:
+def estimate_each(jobs: list[Job], folder: Path, on_cluster: bool = False) -> pd.DataFrame:
     """Estimate each job, in the order of the steps. A row's index is that of its job.
 
-    The job that finishes a split store has no row, because its parts do the work.
+    The job that finishes a split store has no row, because its parts do the work. GPU jobs are
+    estimated for this machine's cards, unless they run on a cluster.
     """
     from lrtl.workflow.planning.calibration import slowdown  # a slow import
 
@@ -88,9 +91,11 @@ def estimate_each(jobs: list[Job], folder: Path) -> pd.DataFrame:
     order = [n for n in sorted(range(len(jobs)), key=place_of) if jobs[n].rule not in split]
     ordered = [jobs[index] for index in order]
     estimates = map_estimates(partial(estimate_job, folder=folder, slowdown=slowdown), ordered)
+    cards = find_gpus().used if any(job.uses_gpu for job in jobs) and not on_cluster else []
     rows = [
         {"rule": job.rule, "device": "GPU" if job.uses_gpu else "CPU", "jobs": 1}
         | estimate._asdict()
+        | on_cards(job, cards, folder)
         | measured(job, alike(job), folder)
         for job, estimate in zip(ordered, estimates, strict=True)
     ]
@@ -116,7 +121,7 @@ def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict
     return {
         "hours": taken * (_size(job, folder) / then if then else 1 / len(alike)) / 3600,
         "gpu_memory_gb": max(timing.gpu_memory_gb or 0.0 for timing in alike),
-        "known_from": f"measured here, {', '.join(sorted({timing.model for timing in alike}))}",
+        "known_from": f"{MEASURED}, {', '.join(sorted({timing.model for timing in alike}))}",
     } | ({"memory_gb": max(timing.memory_gb for timing in alike)} if now <= max(others) else {})
 
 

@@ -1,7 +1,7 @@
 """Which of a call's jobs wait for which, and the tables that they serve."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
 
@@ -35,6 +35,16 @@ class JobGraph:
             found |= new
             waiting += new
         return found
+
+    def longest_chain(self, hours: Mapping[int, float]) -> float:
+        """Add up the longest chain of jobs that wait for each other. Sources must come first."""
+        ends: list[float] = []
+        for index, job in enumerate(self.jobs):
+            sources = (one for one in self._sources[index] if one < index)
+            if "part" in job.command.flags:  # the parts of a store run side by side
+                sources = (one for one in sources if self.jobs[one].name != job.name)
+            ends.append(hours.get(index, 0) + max((ends[one] for one in sources), default=0))
+        return max(ends, default=0)
 
     @cached_property
     def tables(self) -> dict[str, set[int]]:

@@ -24,6 +24,7 @@ from lrtl.settings.layers import FROM_CHECKOUT, ROOT
 from lrtl.settings.subcommands import step_of
 from lrtl.workflow.inputs.large_frames import missing_large_frames
 from lrtl.workflow.jobs import Job
+from lrtl.workflow.local_gpus import find_gpus
 from lrtl.workflow.planning.cheaper import advise
 from lrtl.workflow.planning.costs import Estimate, estimate_job, hours_without_gpu, map_estimates
 from lrtl.workflow.planning.graph import JobGraph
@@ -149,6 +150,10 @@ def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
     except TimeoutError as silence:
         cards = []
         yield Finding(f"{silence}.", "check the driver if the jobs fail", fatal=False)
+    if (gpus := find_gpus()).busy and not gpus.used:
+        fix = f"wait, or share a card by naming it, as in {gpu.VISIBLE}={gpus.busy[0].uuid}"
+        yield Finding("Other users are working on all GPUs of this machine.", fix)
+        return
     version, has_cuda = gpu.torch_build()
     memory = [card.memory_gb for card in cards]
     if conda:
