@@ -1,0 +1,24 @@
+# lrtl with its Python and with torch for CUDA. docs/cluster.md shows how to use the image.
+ARG PYTHON=3.15
+FROM python:${PYTHON}-slim
+
+# Without this, torch is PyPI's build, for CUDA 13. Older drivers and cards need cu126.
+ARG CUDA=
+# CoTracker's code and weights are under CC BY-NC 4.0: they are not for commercial use.
+ARG COTRACKER=no
+# Further packages, such as Snakemake's plugins for a cloud.
+ARG PACKAGES=
+
+ENV PIP_NO_CACHE_DIR=1 PIP_ROOT_USER_ACTION=ignore
+RUN apt-get update \
+    && apt-get install --yes --no-install-recommends git \
+    && rm -rf /var/lib/apt/lists/*
+
+COPY . /opt/lrtl
+WORKDIR /opt/lrtl
+RUN if [ -n "$CUDA" ]; then python -m lrtl.machine.gpu "$CUDA" > /tmp/torch.sh && sh /tmp/torch.sh; fi
+RUN pip install --constraint envs/constraints.txt '.[backbones]' $PACKAGES
+RUN if [ "$COTRACKER" = yes ]; then pip install "$(grep -o 'git+.*' envs/cotracker.yaml)"; fi
+
+WORKDIR /work
+CMD ["lrtl", "--help"]
