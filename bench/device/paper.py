@@ -42,7 +42,7 @@ def trajectory_calls(call: Call) -> Iterator[Row]:
     for index in range(BATCHES):
         masks = (4 * smooth_noise(images, network.components, network.input_size)).softmax(1)
         points, tracks = random_tracks(images, samples.context, count)
-        if index == 1:  # a reflected window has singular Gram matrices, which take another solver
+        if index == 1:  # a reflected window has singular Gram matrices
             tracks[0, : samples.context] = tracks[0, samples.context + 1 :].flip(0)
         inputs = masks.double(), points.double(), tracks.double()
         batches.append((inputs, value_and_gradient(loss, *inputs)))

@@ -70,9 +70,9 @@ def test_cotracker_is_timed_beside_the_authors_call_if_its_code_is_there(tmp_pat
 
 
 def test_a_part_that_lacks_a_package_says_so(tmp_path):
-    printed, rows = call(tmp_path, "--parts", "tracks", "training", missing=("zarr",))
+    printed, rows = call(tmp_path, "--parts", "flow", "training", missing=("zarr",))
     assert rows == []
-    for part in ("tracks", "training"):
+    for part in ("flow", "training"):
         assert f"{part}: the rest is left out" in printed
     assert printed.count("pip install zarr") == 2
 

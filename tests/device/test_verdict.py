@@ -115,16 +115,16 @@ def test_one_wrong_eigenvector_in_a_late_call_exceeds_the_bound(tmp_path, monkey
     eigh, shapes = torch.linalg.eigh, []
 
     def unreliable(matrices):
-        values, vectors = eigh(matrices)
+        found = eigh(matrices)
         shapes.append(matrices.shape)
-        if matrices.ndim == 3 and shapes.count((8, 82, 82)) == 12:
-            vectors[5, :, 40] = vectors[5, :, 41]
-        return values, vectors
+        if len(shapes) == 12:
+            found.eigenvectors[5, 0, :, 40] = found.eigenvectors[5, 0, :, 41]
+        return found
 
     monkeypatch.setattr(torch.linalg, "eigh", unreliable)
     rows = paper.trajectory_calls(check.Call(CPU, True, tmp_path, time.monotonic() + 60))
     assert any(error > bound for _, error, _, _, bound in rows)
-    assert (8, 4, 82, 82) in shapes  # the solver of singular Gram matrices has run too
+    assert {*shapes} == {(8, 4, 82, 82)}
 
 
 def test_only_the_tf32_rows_allow_tf32(tmp_path, monkeypatch):
