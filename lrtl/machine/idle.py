@@ -12,18 +12,23 @@ MAX_UNEXPLAINED = 1 / 4
 
 
 def idle_cards(cards: list[Card]) -> list[Card]:
-    """Select the cards that are unused, or on which only this user computes."""
+    """Select the cards that are unused, or on which only this user computes.
+
+    A card whose memory is taken without a listed process counts only if there is no other.
+    """
     try:
         processes = query("gpu_uuid,pid", QUERY_SECONDS, "compute-apps")
     except subprocess.TimeoutExpired:
         processes = []
 
-    def is_idle(card: Card) -> bool:
-        if pids := [pid for uuid, pid in processes if uuid == card.uuid]:
-            return all(map(_is_own, pids))
-        return card.memory_gb - card.free_gb <= MAX_UNEXPLAINED * card.memory_gb
+    listed = {uuid for uuid, _ in processes}
+    of_others = {uuid for uuid, pid in processes if not _is_own(pid)}
+    allowed = [card for card in cards if card.uuid not in of_others]
+    return [card for card in allowed if card.uuid in listed or _is_empty(card)] or allowed
 
-    return [*filter(is_idle, cards)]
+
+def _is_empty(card: Card) -> bool:
+    return card.memory_gb - card.free_gb <= MAX_UNEXPLAINED * card.memory_gb
 
 
 def _is_own(pid: str) -> bool:
