@@ -19,7 +19,7 @@ class Gpus(NamedTuple):
     busy: list[Card]
 
     @property
-    def count(self) -> int:
+    def places(self) -> int:
         """How many jobs can have a card of their own. CUDA shows a process only one MIG slice."""
         has_slices = any(card.is_slice for card in self.used)
         return (
@@ -58,7 +58,7 @@ def share_gpus(workflow: Any, on_gpu: bool) -> int:
     if gpus.used and gpus.busy:
         os.environ[VISIBLE] = ",".join(card.uuid for card in gpus.used)
     if workflow.global_resources.get("gpu").value is None:
-        workflow.register_resource("gpu", gpus.count)
+        workflow.register_resource("gpu", gpus.places)
     return min(max((granted.cores or 1) // gpu_jobs(workflow), 1), MAX_THREADS)
 
 
@@ -73,7 +73,7 @@ def describe_use(at_once: int) -> list[str]:
     if not gpus.used:
         return []
     jobs = "one job at a time" if at_once == 1 else f"up to {at_once} jobs at once"
-    if at_once < gpus.count:
+    if at_once < gpus.places:
         jobs += ", as `--resources gpu` or the profile has it"
     left = f", and leaving {len(gpus.busy)} to other users" if gpus.busy else ""
     return [f"Using {gpus.describe()} for {jobs}{left}."]

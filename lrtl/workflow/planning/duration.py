@@ -82,7 +82,7 @@ def describe_duration(
     if gpus is None:
         return f"The longest chain of jobs takes about {_span(chain)}, without queueing. {source}"
     on_gpu = hours[estimates["device"] == "GPU"].sum()
-    total = max(chain, on_gpu / gpus.count, hours.sum() / cores)  # a GPU job takes a core too
+    total = max(chain, on_gpu / gpus.places, hours.sum() / cores)  # a GPU job takes a core too
     machine = f"{cores} core{'s' * (cores > 1)}"
     if on_gpu:
         machine = f"{gpus.describe() or 'one GPU like those of the estimates'} and {machine}"
