@@ -22,11 +22,10 @@ class Gpus(NamedTuple):
     def places(self) -> int:
         """How many jobs can have a card of their own. CUDA shows a process only one MIG slice."""
         has_slices = any(card.is_slice for card in self.used)
-        return (
-            1
-            if has_slices or os.environ.get(CHOSEN_DEVICE, "cuda") != "cuda"
-            else max(len(self.used), 1)
-        )
+        is_chosen = os.environ.get(CHOSEN_DEVICE, "cuda") != "cuda"
+        if has_slices or is_chosen:
+            return 1
+        return max(len(self.used), 1)
 
     def describe(self) -> str:
         """Name the cards by their models."""

@@ -20,7 +20,7 @@ from lrtl.workflow.planning.graph import JobGraph
 
 ARITHMETIC_EFFICIENCY, MEMORY_EFFICIENCY = 0.5, 0.7
 GB_PER_TFLOP = 12  # moved in half precision; traced for flow and tracks, and assumed for training
-BOUND_BY_CARD = ("flow", "tracks", "train")  # the other subcommands also wait for the host
+GPU_BOUND = ("flow", "tracks", "train")  # the other subcommands also wait for the host
 MEASURED = "measured here"
 
 
@@ -44,7 +44,7 @@ def rates_of(name: str) -> Rates | None:
 
 def on_cards(job: Job, cards: list[Card], folder: Path) -> dict[str, Any]:
     """Estimate a job's `hours` and `known_from` on some cards, if all of them are known."""
-    if not (job.uses_gpu and job.command.verb in BOUND_BY_CARD and cards):
+    if not (job.uses_gpu and job.command.verb in GPU_BOUND and cards):
         return {}
     known = [rates for card in cards if not card.is_slice and (rates := rates_of(card.name))]
     if len(known) < len(cards) or not (tflop := count_gflop(job, folder) / 1000):
@@ -77,7 +77,8 @@ def describe_duration(
     """
     hours = estimates["hours"].fillna(0)
     chain = graph.longest_chain(hours.to_dict())
-    measured = hours[estimates["known_from"].str.startswith(MEASURED)].sum() / (hours.sum() or 1)
+    is_measured = estimates["known_from"].str.startswith(MEASURED)
+    measured = hours[is_measured].sum() / (hours.sum() or 1)
     source = f"{measured:.0%} of the jobs' time was {MEASURED}, and the rest is estimated."
     if gpus is None:
         return f"The longest chain of jobs takes about {_span(chain)}, without queueing. {source}"

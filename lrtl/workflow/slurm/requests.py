@@ -14,9 +14,9 @@ OPTIONS = ("gpus", "gres")  # of sbatch
 
 def partition_of(resources: Mapping[str, Any]) -> str | None:
     """Name the partition of a job, unless that is the cluster's default."""
-    return (resources.get("gpu") and resources.get("gpu_partition")) or resources.get(
-        "slurm_partition"
-    )
+    if resources.get("gpu") and resources.get("gpu_partition"):
+        return resources["gpu_partition"]
+    return resources.get("slurm_partition")
 
 
 def with_gpu_request(resources: Mapping[str, Any]) -> dict[str, Any]:
