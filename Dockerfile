@@ -14,6 +14,11 @@ RUN apt-get update \
     && apt-get install --yes --no-install-recommends git \
     && rm -rf /var/lib/apt/lists/*
 
+# Images are shared, so a mirror's login must not be copied into one.
+RUN --mount=type=bind,target=/source cd /source \
+    && if grep --recursive --files-with-matches '://[^/ ]*@' config.yaml profiles slurm; then \
+    echo "These files have a login in a URL. Move it to ~/.netrc, and build again."; exit 1; fi
+
 COPY . /opt/lrtl
 WORKDIR /opt/lrtl
 RUN if [ -n "$CUDA" ]; then python -m lrtl.machine.gpu "$CUDA" > /tmp/torch.sh && sh /tmp/torch.sh; fi
