@@ -1,8 +1,10 @@
 # The profile of `snakemake --profile slurm`. Edit it for your site; docs/cluster.md explains it.
 executor: slurm
-# At most this many submissions are queued at once, each with at most this many cores. Short jobs share one.
+# At most this many submissions are queued at once, each with at most this many cores.
 jobs: 100
 cores: 4
+# So many sequences of a benchmark are unpacked in one submission.
+group-components: {prepare: 10, prepare_1080p: 10}
 # lrtl's rules have their own memory and time. `set-resources` replaces those, also for retries.
 default-resources:
   - mem_mb=2000

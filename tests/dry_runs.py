@@ -16,6 +16,7 @@ import snakemake.cli
 import lrtl.workflow.setup  # noqa: F401
 from lrtl.settings.layers import ROOT
 
+CORES = 1
 EXPENSIVE = {
     "fetch",
     "prepare",
@@ -45,7 +46,7 @@ class DryRun(NamedTuple):
 
 def dry_run(folder, *arguments, snakefile=ROOT / "Snakefile", really=False):
     """Plan targets in a folder. With `really`, the call is no dry run."""
-    words = [*map(str, arguments), "--snakefile", str(snakefile), "--cores", "1", "--nocolor"]
+    words = [*map(str, arguments), "--snakefile", str(snakefile), f"--cores={CORES}", "--nocolor"]
     run = forked(folder, words if really else [*words, "--dry-run"], together=True)
     return DryRun(run.returncode, run.stdout)
 

@@ -1,6 +1,7 @@
 """The paper's setting at a small size."""
 
 import zipfile
+from itertools import product
 
 import cv2
 import numpy as np
@@ -65,18 +66,18 @@ MINIATURE = {
 }
 
 
-def lay_out_miniature(folder, comet):
+def lay_out_miniature(folder, comet, names=("dog",)):
     """Write the config, and a mirror with an archive of both sizes and random checkpoints."""
     from transformers import Dinov2Config, Dinov2Model
 
     (folder / "config.yaml").write_text(yaml.safe_dump(MINIATURE))
     (mirror := folder / "mirror").mkdir()
     files = {}
-    for t in range(FRAMES):
-        files[f"{davis.FRAMES}/dog/{t:05d}.jpg"] = encode_jpeg(comet.frame(t))
+    for name, t in product(names, range(FRAMES)):
+        files[f"{davis.FRAMES}/{name}/{t:05d}.jpg"] = encode_jpeg(comet.frame(t))
         large = cv2.resize(comet.frame(t), LARGE_SIZE[::-1], interpolation=cv2.INTER_CUBIC)
-        files[f"{davis_1080p.FRAMES}/dog/{t:05d}.jpg"] = encode_jpeg(large)
-        files[f"{davis.MASKS}/dog/{t:05d}.png"] = encoded(255 * (comet.mask(t) > 0), "PNG")
+        files[f"{davis_1080p.FRAMES}/{name}/{t:05d}.jpg"] = encode_jpeg(large)
+        files[f"{davis.MASKS}/{name}/{t:05d}.png"] = encoded(255 * (comet.mask(t) > 0), "PNG")
     write_archive(mirror / davis.ARCHIVE, files)
     torch.manual_seed(0)
     torch.save(Raft(small=False).state_dict(), mirror / "raft-things.pth")

@@ -53,7 +53,8 @@ GROUPS = {
     ),
     "workflow": _group(
         sources="""lrtl/compat/ lrtl/machine/ lrtl/settings/ lrtl/workflow/ lrtl/commands/init.py
-            lrtl/commands/job_server.py lrtl/commands/jobs.py lrtl/commands/plan.py
+            lrtl/commands/job_server.py lrtl/commands/jobs.py lrtl/commands/joint.py
+            lrtl/commands/plan.py
             lrtl/commands/messages.py lrtl/commands/progress.py lrtl/commands/quiet_workflow.py
             lrtl/files/code.py lrtl/files/digests.py lrtl/files/formats.py Snakefile profiles/
             slurm/ workflow/report/ workflow/rules/""",

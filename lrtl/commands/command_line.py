@@ -10,6 +10,7 @@ import os
 import re
 import sys
 from collections.abc import Callable, Sequence
+from functools import partial
 from inspect import BoundArguments, signature
 from io import TextIOWrapper
 from os.path import exists
@@ -107,18 +108,26 @@ def _run(
     *words: Annotated[str, Parameter(show=False, allow_leading_hyphen=True)],
     threads: Annotated[int | None, Parameter(group=OPTIONS)] = None,
     device: Annotated[str | None, Parameter(group=OPTIONS)] = None,
+    each: Annotated[str | None, Parameter(show=False)] = None,
 ) -> int:
     """Run a subcommand.
 
     Args:
         threads: the number of CPU cores to use. The default is all that are available.
         device: the device to compute on, such as cpu or cuda:1. The default is a GPU if any.
+        each: the sequences of a joint job, with commas between them.
     """
     if device:
         os.environ[CHOSEN_DEVICE] = device
     if device == "cpu":  # so that no library opens a GPU either
         os.environ["CUDA_VISIBLE_DEVICES"] = ""
-    return _call(words, threads)
+    if not (each and words):
+        return _call(words, threads)
+    from lrtl.commands.joint import call_each
+
+    is_on_cpu = device == "cpu" or not step_of(words[0]).gpu
+    cores = (threads or 1) if is_on_cpu else 1
+    return call_each(partial(_call, threads=threads), words, each.split(","), cores)
 
 
 def _call(words: Sequence[str], threads: int | None) -> int:

@@ -1,12 +1,15 @@
 """`lrtl components`: run a network on a prepared sequence, after optional test-time adaptation."""
 
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
 from pydantic import NonNegativeInt, PositiveInt
+from torch import nn
 
 import lrtl
 from lrtl.datasets import layout
+from lrtl.files.runs import CONFIG
 from lrtl.files.whole import sha256_of, sha256_of_folder
 from lrtl.inference.runs import load_run, predict_components
 from lrtl.inference.second_look import look_again
@@ -14,6 +17,7 @@ from lrtl.models.components import ComponentStore
 from lrtl.models.inputs import input_size
 from lrtl.models.interface import Inputs
 from lrtl.motion.store import FlowStore
+from lrtl.settings.stages import NetworkConfig
 
 
 def write_components(
@@ -51,7 +55,7 @@ def write_components(
         ValueError: the network needs flow or masks that are not given, or flow of another gap.
     """
     frames = layout.Sequence.distinct(sequence)
-    model, network = load_run(weights, backbone_weights)
+    model, network = _load(weights, backbone_weights, is_changed=bool(adapt))
     takes_flow, refines = "flow" in network.reads, "masks" in network.reads
     size = input_size(network, frames.size) if takes_flow else network.at_inference.output_size
     adapts_to_flow = adapt and not refines
@@ -92,3 +96,21 @@ def write_components(
             components = look_again(model, network, frames.frame(frame), components)
         store.write(frame, components.numpy())
     store.finish()
+
+
+def _load(
+    weights: Path, backbone_weights: Path | None, is_changed: bool
+) -> tuple[nn.Module, NetworkConfig]:
+    """Load a network once for all sequences of a joint job, unless each changes it."""
+    files = [weights, weights.with_name(CONFIG), backbone_weights or weights]
+    if is_changed or not all(map(Path.exists, files)):
+        return load_run(weights, backbone_weights)
+    dates = tuple(file.stat().st_ctime_ns for file in files)
+    return _load_once(weights, backbone_weights, dates)
+
+
+@lru_cache(maxsize=1)
+def _load_once(
+    weights: Path, backbone_weights: Path | None, _dates: tuple[int, ...]
+) -> tuple[nn.Module, NetworkConfig]:
+    return load_run(weights, backbone_weights)

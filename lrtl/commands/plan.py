@@ -27,7 +27,7 @@ from lrtl.workflow.planning.lengths import describe_guesses
 from lrtl.workflow.planning.preflight import HEADING
 from lrtl.workflow.planning.prices import MAIN_TABLE, describe_prices, price_tables
 from lrtl.workflow.planning.sources import LIST_HEADINGS
-from lrtl.workflow.slurm.bundles import describe_submissions
+from lrtl.workflow.slurm.requests import describe_submissions
 
 FIRST_REPORT_SECONDS = 2
 REPORT_SECONDS = 10
@@ -66,7 +66,9 @@ def plan(
     if jobs:
         gpus = None if profile else find_gpus()
         duration = describe_duration(JobGraph(jobs), estimates, gpus, usable_cores())
-        print("", duration, describe_submissions(jobs), sep="\n")
+        print("", duration, sep="\n")
+    if jobs and profile:
+        print(describe_submissions(jobs))
     if not any(HEADING in notice for notice in notices):
         is_listed = any(notice.startswith(LIST_HEADINGS) for notice in notices)
         notices.append(f"The preflight check found nothing {'else ' * is_listed}missing.")

@@ -31,8 +31,13 @@ class _Watch:
             if is_users_file(path) and path.resolve() not in self.pinned:
                 name = path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
                 self.others.setdefault(name.as_posix(), file_digest(path))
-                with suppress(OSError), whole_file(note_of(self.out), record=False) as temporary:
-                    temporary.write_text(json.dumps(read_note(self.out) | self.others), "utf-8")
+                self.write()
+
+    def write(self) -> None:
+        """List the files beside the output."""
+        if self.out and self.others:
+            with suppress(OSError), whole_file(note_of(self.out), record=False) as temporary:
+                temporary.write_text(json.dumps(read_note(self.out) | self.others), "utf-8")
 
 
 _watch = _Watch()
@@ -40,7 +45,10 @@ _watch = _Watch()
 
 def note_for(out: Path | None) -> None:
     """Name the output of this process's job, beside which its files are noted."""
-    _watch.out, _watch.others = out, {}
+    if out is None:
+        _watch.others = {}
+    _watch.out = out
+    _watch.write()  # the next sequence of a joint job imports nothing again
 
 
 def watch_files(pinned: set[Path]) -> None:

@@ -16,6 +16,7 @@ TIMINGS = "LRTL_TIMINGS"  # the workflow sets this variable to the folder for th
 FOLDER = Path("benchmarks/timings")
 
 _announced: dict[str, str] = {}  # the devices that this process has used, with their models
+_counted: list[float] = []  # the CPU seconds of this process's earlier jobs
 
 
 class Timing(NamedTuple):
@@ -64,9 +65,8 @@ def timed_job(arguments: Sequence[str], out: Path | None) -> Generator[None]:
     if device.startswith("cuda"):
         on_gpu = sys.modules["torch"].cuda.max_memory_reserved(device) / 2**30
     kind, seconds = "CPU" if device == "cpu" else "GPU", time.monotonic() - start
-    timing = Timing(
-        [*arguments], kind, _announced[device], seconds, memory, on_gpu, time.process_time()
-    )
+    _counted.append(time.process_time() - sum(_counted))
+    timing = Timing([*arguments], kind, _announced[device], seconds, memory, on_gpu, _counted[-1])
     name = hashlib.sha256(json.dumps([timing.arguments, timing.model]).encode()).hexdigest()
     with suppress(OSError):  # the job's output is complete, and a plan can do without the record
         Path(folder).mkdir(parents=True, exist_ok=True)

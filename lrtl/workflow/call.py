@@ -27,7 +27,7 @@ from lrtl.workflow.planning.notices import notices
 from lrtl.workflow.planning.preflight import first_step, preflight, report
 from lrtl.workflow.planning.sources import describe_downloads, describe_missing_rows
 from lrtl.workflow.planning.upgrading import KEY, describe_stop
-from lrtl.workflow.slurm.bundles import describe_submissions
+from lrtl.workflow.slurm.requests import describe_submissions
 
 logger = logging.getLogger(__name__)
 

@@ -44,7 +44,6 @@ def install() -> list[str]:
     if SLURM in sys.modules:  # Snakemake has imported every installed executor
         wrappers.append((sys.modules[SLURM], "get_job_wildcards", _name_log_folder))
         wrappers.append((sys.modules[SLURM], "delete_slurm_environment", _keep_config))
-        wrappers.append((sys.modules[SLURM], "get_default_partition", _default_partition))
     if JOBSTEP in sys.modules:
         wrappers.append((sys.modules[JOBSTEP].Executor, "run_job", _run_step))
     if report := sys.modules.get(REPORT):
@@ -135,10 +134,6 @@ def _keep_config(clear_environment: Callable[[], None]) -> None:
     kept = _config_variables()
     clear_environment()
     os.environ.update(kept)
-
-
-def _default_partition(original: Callable[..., str], *arguments: Any) -> str:
-    return os.environ.get("SBATCH_PARTITION") or original(*arguments)
 
 
 def _run_step(executor: Any, original: Callable[..., None], job: Any) -> None:

@@ -5,8 +5,10 @@ Without CoTracker's code, chained flow takes the tracker's place.
 
 import shutil
 import subprocess
+import sys
 import time
 from contextlib import suppress
+from itertools import batched, pairwise
 
 import pandas as pd
 import psutil
@@ -14,6 +16,7 @@ import pytest
 import yaml
 from PIL import Image
 
+from lrtl.datasets import davis
 from lrtl.files.images import write_mask
 from tests.conftest import command_line
 from tests.miniature import (
@@ -24,7 +27,7 @@ from tests.miniature import (
     lay_out_miniature,
 )
 from tests.recordings import walk
-from tests.simulated_cuda import log
+from tests.simulated_cuda import log, waves
 
 pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
 
@@ -125,6 +128,36 @@ def test_the_preset_gpu_reaches_its_curve_after_a_kill(project, simulated):
     assert_the_flow_is_reduced_from_the_large_frames(project)
     assert_jobs_used_the_card(simulated, kernels_of_a_curve())
     assert_jobs_used_the_card(simulated, {"train": BACKBONE})
+
+
+def test_the_plain_command_keeps_eight_cards_busy_with_one_job_each(
+    checkout, comet, simulated, tmp_path_factory
+):
+    cards = [f"cuda:{index}" for index in range(8)]
+    names = davis.SCORED[: len(cards)]
+    lay_out_miniature(checkout, comet, names)
+    config = MINIATURE | {"sequences": ",".join(names), "preset": "paper"}
+    config["flow"] = config["flow"] | {"updates": 1, "gaps": [-1, 1]}
+    config["samples"] = config["samples"] | {"quad_gaps": [1]}
+    config["training"] = config["training"] | {"workers": 0}
+    config["experiments"] = {"tiny": {"network": {"network": "unet", "width": 4}}}
+    config |= {"tables": {"davis": ["tiny"]}, "paper_tables": {}}
+    (checkout / "config.yaml").write_text(yaml.safe_dump(config))
+    notes = tmp_path_factory.mktemp("waves")
+    simulated |= {"SIMULATED_CUDA_FREE_MIB": ",".join(["20000"] * 8), waves.FOLDER: str(notes)}
+    runs = [f"results/runs/davis/tiny/seed{seed}/weights.safetensors" for seed in range(8)]
+    command = [sys.executable, "-m", "snakemake", "--cores", "8", *runs]
+    call = subprocess.run(command, cwd=checkout, env=simulated, capture_output=True, text=True)
+    assert call.returncode == 0 and "Using 8 x Simulated GPU" in call.stderr, call.stderr
+    spans = sorted(waves.read(notes), key=lambda span: span.start)
+    stages = ["flow", *["tracks"] * HAS_COTRACKER, "train"]
+    assert sorted(span.subcommand for span in spans) == sorted(stages * len(cards))
+    for wave in batched(spans, len(cards), strict=True):
+        assert sorted(span.device for span in wave) == cards
+        assert max(span.start for span in wave) < min(span.end for span in wave)
+    for card in cards:
+        own = [span for span in spans if span.device == card]
+        assert all(first.end < second.start for first, second in pairwise(own))
 
 
 def test_self_training_segments_a_folder_at_the_preset_gpu(project, simulated, comet):

@@ -16,6 +16,7 @@ Attention is not fused, so it takes more memory than on a GPU. docs/cluster.md l
 simulation cannot show.
 
 Environment variables:
-    SIMULATED_CUDA_FREE_MIB: the cards' free memory, by default 20000,24000. A card with 0 fails.
+    SIMULATED_CUDA_FREE_MIB: each card's free memory, by default 20000,24000. A card with 0 fails.
     SIMULATED_CUDA_LOG: a file, to which each process appends the kernels that it uses.
+    SIMULATED_CUDA_WAVES: a folder; see `waves.py`.
 """

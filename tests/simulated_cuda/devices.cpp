@@ -13,6 +13,11 @@ extern "C" { std::atomic<int64_t> used_bytes, peak_bytes; }
 extern "C" int get_device() { return current; }
 extern "C" void set_device(int index) { current = index; }
 
+static int count_cards() {
+  const char* stated = getenv("SIMULATED_CUDA_FREE_MIB");
+  return stated ? 1 + std::count(stated, stated + strlen(stated), ',') : 2;
+}
+
 // Each thread has a current device. There is one stream, and nothing is asynchronous.
 struct Guard : impl::NoOpDeviceGuardImpl<kCUDA> {
   Device getDevice() const override { return {kCUDA, current}; }
@@ -30,7 +35,7 @@ struct Guard : impl::NoOpDeviceGuardImpl<kCUDA> {
   }
   Stream getDefaultStream(Device d) const override { return getStream(d); }
   Stream exchangeStream(Stream s) const noexcept override { return s; }
-  DeviceIndex deviceCount() const noexcept override { return 2; }
+  DeviceIndex deviceCount() const noexcept override { return count_cards(); }
   void record(void**, const Stream&, const DeviceIndex, const EventFlag) const override {}
   void block(void*, const Stream&) const override {}
   void synchronizeDevice(const DeviceIndex) const override {}
@@ -63,8 +68,8 @@ struct CUDAHooks : at::CUDAHooksInterface {
   bool isAvailable() const override { return true; }
   bool hasCUDA() const override { return true; }
   bool hasPrimaryContext(DeviceIndex) const override { return true; }
-  int getNumGPUs() const override { return 2; }
-  DeviceIndex deviceCount() const override { return 2; }
+  int getNumGPUs() const override { return count_cards(); }
+  DeviceIndex deviceCount() const override { return count_cards(); }
   DeviceIndex getCurrentDevice() const override { return current; }
   Allocator* getPinnedMemoryAllocator() const override { static auto one = new Pinned; return one; }
   bool isPinnedPtr(const void* data) const override {

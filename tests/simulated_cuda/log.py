@@ -7,6 +7,8 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+from tests.simulated_cuda import waves
+
 FILE = "SIMULATED_CUDA_LOG"  # the variable that names it
 
 
@@ -21,6 +23,7 @@ class Use(NamedTuple):
 
 @cache
 def record(device: str, operation: str, dtype: str) -> None:
+    waves.hold(device)
     if path := os.environ.get(FILE):
         with open(path, "a", encoding="utf-8") as file:
             file.write(json.dumps(Use("".join(sys.argv[1:2]), device, operation, dtype)) + "\n")

@@ -18,7 +18,8 @@ def test_the_davis_table_takes_few_submissions(tmp_path):
     counts = re.search(r"Submissions on Slurm: about (\d+), of which (\d+)", run.text).groups()
     submissions, on_gpu = map(int, counts)
     long_jobs = run.jobs["tracks"] + run.jobs["train"]
-    assert long_jobs < on_gpu <= 200 and on_gpu < submissions <= 350
+    assert long_jobs < on_gpu <= 200 and on_gpu < submissions <= 250
+    assert run.jobs.total() <= 400
     minutes = {rule: int(job["runtime"]) for rule, job in resources(run.text)}
     assert minutes["train"] > 120 and max(minutes.values()) <= 1440
 

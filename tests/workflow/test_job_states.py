@@ -9,7 +9,7 @@ import pytest
 from snakemake.exceptions import WorkflowError
 
 from lrtl.workflow.slurm import job_states
-from lrtl.workflow.slurm.job_states import IS_BUNDLED, MAX_RELEASES, MAX_UNLISTED_CHECKS, Watch
+from lrtl.workflow.slurm.job_states import MAX_RELEASES, MAX_UNLISTED_CHECKS, Watch
 from lrtl.workflow.slurm.submission import SUBMISSION, mark_finished
 
 # Each prints a file, and fails without it.
@@ -146,16 +146,6 @@ def test_an_unusual_reason_to_wait_is_named_once(executor, caplog, status, named
     Path("queue").write_text(f"7|{status}")
     assert executor.check(3) is None and not Path("acts").exists()
     assert [named in text for text in caplog.messages] == [True] * bool(named)
-
-
-@pytest.mark.parametrize(("is_marked", "end"), [(True, "success"), (False, "error")])
-def test_a_job_of_a_failed_bundle_counts_by_its_mark_which_may_come_late(executor, is_marked, end):
-    executor.aux[IS_BUNDLED] = True
-    Path("queue").write_text("7|TIMEOUT|TimeLimit")
-    assert executor.check(MAX_UNLISTED_CHECKS - 1) is None
-    if is_marked:
-        mark_finished(executor.job)
-    assert executor.check() == end
 
 
 def test_a_job_on_another_cluster_is_not_forgotten(executor):

@@ -120,7 +120,8 @@ def test_a_score_from_small_annotated_frames_equals_that_from_all(comet, tmp_pat
 
     change_config(tmp_path, {"complete_stores": True})
     run, every, every_curve = make()
-    assert re.search(r"masks/fbms59/flow_only_as_paper/seed0/cars1\b", run.text)
+    assert re.search("masks/fbms59/flow_only_as_paper/seed0/@scored", run.text)
+    assert (tmp_path / "results/masks/fbms59/flow_only_as_paper/seed0/cars1").is_dir()
     assert len(few) == 3 and few["J_union"].min() > 0
     pd.testing.assert_frame_equal(few, every)
     pd.testing.assert_frame_equal(few_curve, every_curve)

@@ -228,8 +228,8 @@ def test_a_plan_of_a_table(checkout, monkeypatch):
         "flow": 2,
         "tracks": 2,
         "train": 4,
-        "components": 10,  # with those of proposals, which choose the foreground
-        "merge": 16,
+        "components": 5,  # with those of proposals, which choose the foreground
+        "merge": 8,
         "score": 8,
     }
     assert table["jobs"].groupby(level=0).sum()[list(jobs)].to_dict() == jobs

@@ -32,7 +32,7 @@ rule adapt:
     priority: 1
     conda:
         "../../envs/lrtl.yaml"
-    threads: 1 if not ON_GPU else GPU_THREADS
+    threads: THREADS
     resources:
         gpu=gpu_of("adapt"),
         mem_mb=memory(4000 if not ON_GPU else 16000),

@@ -12,15 +12,16 @@ from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
 from lrtl.datasets.sparse import PART
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.settings.excerpts import GAPS, PATTERN as EXCERPTS
+from lrtl.settings.joint import SET
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
 from lrtl.settings.subcommands import STEPS
 from lrtl.workflow import adapter, local_gpus, local_jobs
 from lrtl.workflow.planning.costs import frame_memory, long_first, time_limit
+from lrtl.workflow.inputs.joint import Joint, PerSequence
 from lrtl.workflow.inputs.learning import LearningCurves
 from lrtl.workflow.planning.notices import print_new_tables, warn_of_collapses
 from lrtl.workflow.inputs.papers import Papers
 from lrtl.workflow.inputs.params import device_flag, each_of, folder_of, given, memory
-from lrtl.workflow.inputs.params import per_sequence
 from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.inputs.tables import TIMED, Tables
 from lrtl.workflow.inputs.teaching import Teaching
@@ -43,10 +44,12 @@ ON_GPU = config["presets"][config["preset"]].get("gpu", False)
 ON_GPU |= os.environ.get(CHOSEN_DEVICE, "") not in ("", "cpu")
 IN_BUCKET = workflow.storage_settings.default_storage_provider is not None
 GPU_THREADS = local_gpus.share_gpus(workflow, ON_GPU)
+THREADS = GPU_THREADS if ON_GPU else 1  # of a job that runs a large network
 STARTED = time.time()
 MAX_THREADS = 8  # of a job on one sequence; further cores serve other jobs better
 
 paths = Paths(config)
+joint = Joint(paths, workflow)
 tables = Tables(paths, partial(adapter.call_of, workflow))
 papers = Papers(tables)
 learning = LearningCurves(tables)
@@ -76,6 +79,15 @@ def cores_per_sequence(job):
     return min(max(share, 1), MAX_THREADS)
 
 
+def cores_per_stage(job):
+    """Give a joint job of a local call a core for each of its sequences, to a limit."""
+    if not (names := joint.members(job)):
+        return cores_per_sequence(job)
+    if workflow.resource_settings.nodes or workflow.remote_exec:
+        return 1
+    return min(len(names), GPU_THREADS if ON_GPU else MAX_THREADS)
+
+
 @cache
 def count_sequences(dataset):
     """Count the sequences of a dataset that a call works on."""
@@ -91,6 +103,7 @@ def stores_named(names, gaps=""):
 
 
 WHOLE = "(?:" + "|".join(map(re.escape, sorted({*SEQUENCES}))) + ")"
+SEQUENCE_OR_SET = f"(?:{PART})?(?:{WHOLE}|{SET.pattern})"
 
 
 wildcard_constraints:

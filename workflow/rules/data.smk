@@ -43,6 +43,8 @@ rule prepare:
     wildcard_constraints:
         sequence=WHOLE,
     priority: 3
+    group:
+        adapter.group_of(workflow, "prepare")
     conda:
         "../../envs/lrtl.yaml"
     resources:
@@ -75,6 +77,8 @@ rule prepare_1080p:
         dataset="davis",
         sequence=WHOLE,
     priority: 3
+    group:
+        adapter.group_of(workflow, "prepare_1080p")
     conda:
         "../../envs/lrtl.yaml"
     resources:

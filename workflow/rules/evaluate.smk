@@ -8,13 +8,17 @@ rule score:
     """Score the masks of one run, a row per frame."""
     input:
         sequences=paths.every("results/datasets/{dataset}/{sequence}", scored=True),
-        masks=paths.every(
-            "results/masks/{dataset}/{experiment}/seed{seed}/{frames}{sequence}",
-            scored=True,
+        masks=joint.of_sets(
+            paths.every(
+                "results/masks/{dataset}/{experiment}/seed{seed}/{frames}{sequence}",
+                scored=True,
+            )
         ),
-        components=paths.every(
-            "results/components/{dataset}/{components}/seed{seed}/{frames}{sequence}.zarr",
-            scored=True,
+        components=joint.of_sets(
+            paths.every(
+                "results/components/{dataset}/{components}/seed{seed}/{frames}{sequence}.zarr",
+                scored=True,
+            )
         ),
     output:
         "results/scores/{dataset}/{experiment}/seed{seed}.csv",
@@ -121,7 +125,7 @@ rule speed:
         "benchmarks/speed/{dataset}/{experiment}/seed{seed}.tsv"
     conda:
         "../../envs/lrtl.yaml"
-    threads: 1 if not ON_GPU else GPU_THREADS
+    threads: THREADS
     resources:
         gpu=gpu_of("speed"),
         mem_mb=memory(8000 if ON_GPU else 2000),

@@ -5,8 +5,10 @@ use rule comparison as paper_comparison with:
     # Draw the objects of the rows of a paper's table side by side, on any data set.
     input:
         sequences=paths.every("results/datasets/{dataset}/{sequence}", scored=True),
-        masks=tables.drawn(
-            "results/objects/{dataset}/{experiment}/seed{seed}/{sequence}"
+        masks=joint.of_sets(
+            tables.drawn(
+                "results/objects/{dataset}/{experiment}/seed{seed}/{sequence}"
+            )
         ),
     output:
         "results/pictures/{dataset}/{table}.png",
@@ -25,7 +27,9 @@ use rule paper_comparison as paper_masks with:
     # The same for their foregrounds.
     input:
         sequences=paths.every("results/datasets/{dataset}/{sequence}", scored=True),
-        masks=tables.drawn("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}"),
+        masks=joint.of_sets(
+            tables.drawn("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}")
+        ),
     output:
         "results/pictures/{dataset}/{table}_masks.png",
     log:

@@ -5,28 +5,59 @@ merge_gpu = lambda wildcards: int(ON_GPU and paths.merges_by_network(wildcards))
 merge_reads_flow = lambda job: may_read_flow(
     paths.settings(job)["merge"], bool(paths.prior(job))
 )
+component_inputs = PerSequence(
+    joint.members,
+    sequence="results/datasets/{dataset}/{sequence}",
+    backbone_weights=paths.weights("network"),
+    features=paths.features("results/features/{dataset}/{sequence}/{features}.zarr"),
+    flow=paths.every(
+        "results/flow/{dataset}/{sequence}/{inference_flow}.zarr",
+        needed=paths.sees_flow,
+    ),
+    masks=paths.refined("results/objects/{dataset}/{refines}/seed{seed}/{sequence}"),
+)
+merge_inputs = PerSequence(
+    joint.members,
+    components=paths.every(
+        "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr"
+    ),
+    sequence="results/datasets/{dataset}/{sequence}",
+    flow=paths.every(
+        "results/flow/{dataset}/{sequence}/{inference_flow}.zarr",
+        needed=merge_reads_flow,
+    ),
+    affinity_weights=paths.weights("affinity"),
+    refinement_weights=paths.weights("refinement"),
+    outline_weights=paths.weights("outlines"),
+    tracking_weights=paths.weights("tracking"),
+    prior_weights=paths.prior,
+    fixed_camera_weights=paths.fixed_camera,
+    proposals=paths.proposed("results/components/{dataset}/{run}/{sequence}.zarr"),
+    features=paths.features(
+        "results/features/{dataset}/{sequence}/{features}.zarr", merging=True
+    ),
+)
+object_inputs = PerSequence(
+    joint.members,
+    sequence="results/datasets/{dataset}/{sequence}",
+    masks="results/masks/{dataset}/{experiment}/seed{seed}/{sequence}",
+    tracks=paths.every("results/tracks/{dataset}/{sequence}/{tracks}.zarr"),
+    components=paths.every(
+        "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr",
+        needed=paths.tells_apart,
+    ),
+)
+all_masks = paths.every("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}")
+all_components = paths.every(
+    "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr"
+)
 
 
 rule components:
-    """Predict the components of one sequence, once for all ways of merging them."""
+    """Predict the components of a sequence or a set, once for all ways of merging them."""
     input:
         unpack(paths.network),
-        unpack(
-            per_sequence(
-                sequence="results/datasets/{dataset}/{sequence}",
-                backbone_weights=paths.weights("network"),
-                features=paths.features(
-                    "results/features/{dataset}/{sequence}/{features}.zarr"
-                ),
-                flow=paths.every(
-                    "results/flow/{dataset}/{sequence}/{inference_flow}.zarr",
-                    needed=paths.sees_flow,
-                ),
-                masks=paths.refined(
-                    "results/objects/{dataset}/{refines}/seed{seed}/{sequence}"
-                ),
-            )
-        ),
+        unpack(component_inputs.inputs),
     output:
         directory(
             "results/components/{dataset}/{experiment}/seed{seed}/{sequence}.zarr"
@@ -35,16 +66,18 @@ rule components:
         "logs/components/{dataset}/{experiment}/seed{seed}/{sequence}.log",
     benchmark:
         "benchmarks/components/{dataset}/{experiment}/seed{seed}/{sequence}.tsv"
+    wildcard_constraints:
+        sequence=SEQUENCE_OR_SET,
     conda:
         "../../envs/lrtl.yaml"
-    threads: cores_per_sequence
+    threads: cores_per_stage
     resources:
         gpu=gpu_of("components"),
         mem_mb=memory(8000 if ON_GPU else 2000),
         runtime=time_limit("components", paths.adapt),
     params:
         device=device_flag,
-        read=given("backbone_weights", "features", "flow", "masks"),
+        read=component_inputs.flags,
         gap=paths.gap,
         adapt=paths.adapt,
         mirrored=paths.mirrored,
@@ -53,7 +86,6 @@ rule components:
         r"""
         lrtl components \
             --weights {input.weights:q} \
-            --sequence {input.sequence:q} \
             --out {output:q} \
             --threads {threads} \
             {params.read} \
@@ -67,42 +99,20 @@ rule components:
 
 
 rule merge:
-    """Merge the components of one sequence to its foreground."""
+    """Merge the components of a sequence or a set to the foreground."""
     input:
-        unpack(
-            per_sequence(
-                components=paths.every(
-                    "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr"
-                ),
-                sequence="results/datasets/{dataset}/{sequence}",
-                flow=paths.every(
-                    "results/flow/{dataset}/{sequence}/{inference_flow}.zarr",
-                    needed=merge_reads_flow,
-                ),
-                affinity_weights=paths.weights("affinity"),
-                refinement_weights=paths.weights("refinement"),
-                outline_weights=paths.weights("outlines"),
-                tracking_weights=paths.weights("tracking"),
-                prior_weights=paths.prior,
-                fixed_camera_weights=paths.fixed_camera,
-                proposals=paths.proposed(
-                    "results/components/{dataset}/{run}/{sequence}.zarr"
-                ),
-                features=paths.features(
-                    "results/features/{dataset}/{sequence}/{features}.zarr",
-                    merging=True,
-                ),
-            )
-        ),
+        unpack(merge_inputs.inputs),
     output:
         directory("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}"),
     log:
         "logs/merge/{dataset}/{experiment}/seed{seed}/{sequence}.log",
     benchmark:
         "benchmarks/merge/{dataset}/{experiment}/seed{seed}/{sequence}.tsv"
+    wildcard_constraints:
+        sequence=SEQUENCE_OR_SET,
     conda:
         "../../envs/lrtl.yaml"
-    threads: cores_per_sequence
+    threads: cores_per_stage
     resources:
         gpu=merge_gpu,
         mem_mb=frame_memory(4000 if ON_GPU else 2000),
@@ -112,22 +122,10 @@ rule merge:
         settings=paths.flags("merge"),
         individuals=paths.count,
         gap=paths.gap,
-        read=given(
-            "flow",
-            "affinity_weights",
-            "refinement_weights",
-            "outline_weights",
-            "tracking_weights",
-            "prior_weights",
-            "fixed_camera_weights",
-            "proposals",
-            "features",
-        ),
+        read=merge_inputs.flags,
     shell:
         r"""
         lrtl merge \
-            --components {input.components:q} \
-            --sequence {input.sequence:q} \
             --out {output:q} \
             --threads {threads} \
             {params.settings} \
@@ -142,10 +140,8 @@ rule merge:
 rule foreground:
     """Say how much of each component of one run became foreground, for images without motion."""
     input:
-        masks=paths.every("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}"),
-        components=paths.every(
-            "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr"
-        ),
+        masks=joint.of_sets(all_masks),
+        components=joint.of_sets(all_components),
     output:
         "results/foreground/{dataset}/{experiment}/seed{seed}.csv",
     log:
@@ -157,11 +153,14 @@ rule foreground:
     resources:
         mem_mb=frame_memory(1000),
         runtime=time_limit("foreground"),
+    params:
+        masks=joint.spelled_out("masks", all_masks),
+        components=joint.spelled_out("components", all_components),
     shell:
         r"""
         lrtl foreground \
-            --masks {input.masks:q} \
-            --components {input.components:q} \
+            --masks {params.masks:q} \
+            --components {params.components:q} \
             --out {output:q} \
             2>&1 | tee {log:q}
         """
@@ -183,35 +182,29 @@ rule run_foreground:
 
 
 rule objects:
-    """Part the foreground of one sequence into objects whose ids stay the same."""
+    """Part the foreground of a sequence or a set into objects whose ids stay the same."""
     input:
-        sequence="results/datasets/{dataset}/{sequence}",
-        masks="results/masks/{dataset}/{experiment}/seed{seed}/{sequence}",
-        tracks=paths.every("results/tracks/{dataset}/{sequence}/{tracks}.zarr"),
-        components=paths.every(
-            "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr",
-            needed=paths.tells_apart,
-        ),
+        unpack(object_inputs.inputs),
     output:
         directory("results/objects/{dataset}/{experiment}/seed{seed}/{sequence}"),
     log:
         "logs/objects/{dataset}/{experiment}/seed{seed}/{sequence}.log",
     benchmark:
         "benchmarks/objects/{dataset}/{experiment}/seed{seed}/{sequence}.tsv"
+    wildcard_constraints:
+        sequence=SEQUENCE_OR_SET,
     conda:
         "../../envs/lrtl.yaml"
+    threads: lambda wildcards: cores_per_stage(wildcards) if joint.members(wildcards) else 1
     resources:
         mem_mb=frame_memory(2000),
         runtime=time_limit("objects"),
     params:
         settings=paths.flags("objects"),
-        read=given("components"),
+        read=object_inputs.flags,
     shell:
         r"""
         lrtl objects \
-            --sequence {input.sequence:q} \
-            --masks {input.masks:q} \
-            --tracks {input.tracks:q} \
             --out {output:q} \
             --threads {threads} \
             {params.settings} \

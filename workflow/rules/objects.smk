@@ -5,8 +5,11 @@ rule score_objects:
     """Score the objects of one run, a row for each."""
     input:
         sequences=paths.every("results/datasets/{dataset}/{sequence}", scored=True),
-        objects=paths.every(
-            "results/objects/{dataset}/{experiment}/seed{seed}/{sequence}", scored=True
+        objects=joint.of_sets(
+            paths.every(
+                "results/objects/{dataset}/{experiment}/seed{seed}/{sequence}",
+                scored=True,
+            )
         ),
     output:
         "results/object_scores/{dataset}/{experiment}/seed{seed}.csv",
@@ -56,7 +59,7 @@ rule score_selection:
         "benchmarks/score_selection/{dataset}/{experiment}/seed{seed}.tsv"
     conda:
         "../../envs/lrtl.yaml"
-    threads: 1 if not ON_GPU else GPU_THREADS
+    threads: THREADS
     resources:
         gpu=gpu_of("score-selection"),
         mem_mb=memory(8000 if ON_GPU else 2000),

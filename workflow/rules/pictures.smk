@@ -95,8 +95,11 @@ rule comparison:
     """Draw the experiments of a dataset side by side."""
     input:
         sequences=paths.every("results/datasets/{dataset}/{sequence}", scored=True),
-        masks=paths.every(
-            "results/masks/{dataset}/{experiment}/seed{seed}/{sequence}", scored=True
+        masks=joint.of_sets(
+            paths.every(
+                "results/masks/{dataset}/{experiment}/seed{seed}/{sequence}",
+                scored=True,
+            )
         ),
     output:
         report(

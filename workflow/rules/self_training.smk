@@ -44,7 +44,7 @@ rule self_train:
     priority: 1
     conda:
         "../../envs/lrtl.yaml"
-    threads: 1 if not ON_GPU else GPU_THREADS
+    threads: THREADS
     resources:
         gpu=gpu_of("self-train"),
         mem_mb=memory(16000 if ON_GPU else 8000),

@@ -51,7 +51,7 @@ rule train:
     priority: 1
     conda:
         "../../envs/lrtl.yaml"
-    threads: 1 if not ON_GPU else GPU_THREADS
+    threads: THREADS
     resources:
         gpu=gpu_of("train"),
         mem_mb=memory(16000 if ON_GPU else 8000),
@@ -105,7 +105,7 @@ rule train_synthetic:
     priority: 1
     conda:
         "../../envs/lrtl.yaml"
-    threads: 1 if not ON_GPU else GPU_THREADS
+    threads: THREADS
     resources:
         gpu=gpu_of("train-synthetic"),
         mem_mb=memory(5000 if not ON_GPU else 8000),

@@ -1,18 +1,21 @@
-"""Make Snakemake follow the cache. Only this package, `quoting` and `shortcuts` use its internals.
+"""Make Snakemake follow the cache. Only this package and `quoting` use its internals.
 
-`graph` wraps its graph of jobs, `on_node` does so on a cluster's node, and `cluster` wraps its
-scheduler and its executor for Slurm. A `node` is one of Snakemake's jobs, and a `job` is one of
+`choice` and `graph` wrap its graph of jobs, `on_node` does so on a cluster's node, and `cluster`
+wraps its executor for Slurm. A `node` is one of Snakemake's jobs, and a `job` is one of
 lrtl's.
 
 The run stops if an internal is missing, or if Snakemake bypasses a wrapper. It stops before a job
 deletes an output that was not kept.
 """
 
+from collections.abc import Callable
 from typing import Any
 
 from snakemake.logging import logger as snakemake_logger
 
-from lrtl.workflow import quoting, shortcuts
+from lrtl.datasets.registry import is_benchmark
+from lrtl.workflow import quoting
+from lrtl.workflow.adapter.cluster import has_users_limits
 from lrtl.workflow.adapter.graph import Adapter, say_closing
 from lrtl.workflow.adapter.internals import check_version, require, unsupported, wrap, writes
 from lrtl.workflow.cache.imported_motion import warn_of_imports
@@ -43,7 +46,6 @@ def attach(workflow: Any, config: dict[str, Any]) -> None:
     check_version(warns=workflow.is_main_process)
     workflow.lrtl_adapter = adapter = Adapter(workflow, config)
     quoting.install()
-    shortcuts.install()
     wrap(workflow, "_prepare_dag", adapter.prepare_dag)
     wrap(workflow, "_build_dag", adapter.build_dag)
 
@@ -55,12 +57,6 @@ def on_start(workflow: Any) -> None:
     if workflow.is_main_process:
         snakemake_logger.addFilter(workflow.lrtl_adapter.check_announced)
         workflow.lrtl_adapter.slurm.follow()
-    # To hold a limit of jobs a second, Snakemake starts one more timer with every job that ends.
-    # After 200 jobs they took 42 % of a core. No option lifts the default limit, so this does.
-    limit = workflow.scheduling_settings.max_jobs_per_timespan
-    if limit and (limit.max_jobs, limit.timespan) == (100, 1):
-        require(workflow, ["scheduler.job_rate_limiter"])
-        workflow.scheduler.job_rate_limiter = None
 
 
 def on_success(workflow: Any) -> None:
@@ -70,6 +66,7 @@ def on_success(workflow: Any) -> None:
         raise unsupported("has finished jobs without lrtl recording them")
     warn_of_imports(jobs_of(workflow))
     if not submits_only:
+        workflow.lrtl_adapter.remove_markers()
         say_closing(workflow.dag)
 
 
@@ -87,6 +84,16 @@ def planned_jobs(workflow: Any) -> list[Job]:
     described = workflow.lrtl_adapter.described
     nodes = (node for node in workflow.dag.needrun_jobs() if node in described)
     return [*map(workflow.lrtl_adapter.with_resources, nodes)]
+
+
+def group_of(workflow: Any, rule: str) -> Callable[[Any], str | None]:
+    """Build a rule's `group` for benchmarks. A group adds up resources, so limits turn it off."""
+
+    def of(wildcards: Any) -> str | None:
+        is_grouped = is_benchmark(wildcards.dataset) and not has_users_limits(workflow, rule)
+        return rule if is_grouped else None
+
+    return of
 
 
 def call_of(workflow: Any) -> Call:

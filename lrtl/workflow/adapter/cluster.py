@@ -1,92 +1,69 @@
-"""Put the wrappers of `lrtl.workflow.slurm` around Snakemake's scheduler and its executor."""
+"""Put the wrappers of `lrtl.workflow.slurm` around Snakemake's executor."""
 
+import logging
 import os
 from collections.abc import Callable
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 from lrtl.workflow.adapter.internals import (
     INSTALL_TESTED_PLUGIN,
     as_workflow_error,
     require,
-    unsupported,
     wrap,
     writes,
 )
-from lrtl.workflow.jobs import Job
 from lrtl.workflow.planning.costs import time_limit
-from lrtl.workflow.planning.lengths import with_lengths
-from lrtl.workflow.slurm import bundles
+from lrtl.workflow.slurm import requests
 from lrtl.workflow.slurm.job_states import Watch
 from lrtl.workflow.slurm.queued import note_call
-from lrtl.workflow.slurm.requests import with_enough_memory, with_gpu_request
 from lrtl.workflow.slurm.site_limits import Partitions, Refusals
-from lrtl.workflow.slurm.submission import SUBMISSION
 
-SELECTORS = ("_job_selector", "job_selector_greedy")  # the second takes over if the first fails
-SCHEDULER_INTERNALS = (*SELECTORS, "running", "resources", "_executor")
+SCHEDULER_INTERNALS = ("running", "_executor")
 EXECUTOR_INTERNALS = (
     *("run_uuid", "run_job", "run_jobs", "format_job_exec", "check_active_jobs"),
     *("report_job_submission", "report_job_error", "next_seconds_between_status_checks"),
+    "workflow.executor_settings.partition_config",
 )
-PLACES = "_nodes"  # the resource that `--jobs` limits, of which every job takes one
 PARTITION_FILE = "SNAKEMAKE_SLURM_PARTITIONS"  # a variable that has the plugin choose partitions
+
+logger = logging.getLogger(__name__)
 
 
 class SlurmCall:
-    """Watches the jobs that a call submits to Slurm, and bundles the short ones."""
+    """Submits the jobs of a call to Slurm as the site asks, and watches them."""
 
     def __init__(self, workflow: Any) -> None:
         self.workflow = workflow
-        self.short_seconds: dict[Any, float | None] = {}  # of the nodes that may be bundled
         self.is_following = False
-
-    @property
-    def submits(self) -> bool:
-        """Whether this call submits its jobs to Slurm."""
-        return writes(self.workflow) and self.workflow.executor_plugin.name == "slurm"
-
-    @property
-    def is_followed(self) -> bool:
-        """Whether it also waits for them."""
-        return self.submits and not self.workflow.remote_execution_settings.immediate_submit
-
-    @property
-    def bundles(self) -> bool:
-        """Whether short jobs share submissions. They need a shared folder, and no job arrays."""
-        is_possible = self.is_followed and SUBMISSION in os.environ
-        return is_possible and not self.workflow.executor_settings.array_jobs
-
-    def note_lengths(self, nodes: list[Any], jobs: list[Job]) -> None:
-        """Estimate which of the planned jobs are short enough to share a submission."""
-        if not self.bundles:
-            return
-        for node, job in zip(nodes, with_lengths(jobs), strict=True):
-            if not (node.is_local or node.group):
-                self.short_seconds.setdefault(node, bundles.short_seconds(job))
+        self.shortened_rules: set[str] = set()
 
     def follow(self) -> None:
         """Submit as the site asks. Watch the jobs too, unless they are to outlive this call."""
-        if self.is_following or not self.submits:
+        workflow = self.workflow
+        if self.is_following or not writes(workflow) or workflow.executor_plugin.name != "slurm":
             return
         self.is_following = True
-        scheduler = self.workflow.scheduler
+        scheduler = workflow.scheduler
         require(scheduler, SCHEDULER_INTERNALS)
         executor = scheduler._executor
         require(executor, EXECUTOR_INTERNALS, INSTALL_TESTED_PLUGIN)
         wrap(executor, "run_jobs", self._run_as_site_asks)
-        wrap(executor, "format_job_exec", bundles.format_command)
-        wrap(executor, "report_job_submission", bundles.report_each)
-        wrap(executor, "report_job_error", bundles.report_each)
-        if not self.is_followed:
+        wrap(executor, "format_job_exec", requests.format_command)
+        wrap(executor, "report_job_submission", requests.report_job)
+        wrap(executor, "report_job_error", requests.report_job)
+        if workflow.remote_execution_settings.immediate_submit:
             return
         note_call(executor.run_uuid, scheduler.running)
-        if self.bundles:
-            self._bundle_jobs(scheduler, executor)
         watch, refusals = Watch(executor), Refusals(executor.run_job)
         executor.check_active_jobs = partial(refusals.check_active_jobs, watch.check_active_jobs)
         wrap(executor, "report_job_error", refusals.report_job_error)
         wrap(executor, "run_jobs", watch.run_jobs)
+
+    @cached_property
+    def _partitions(self) -> Partitions:
+        file = self.workflow.executor_settings.partition_config or os.getenv(PARTITION_FILE)
+        return Partitions(is_chosen_by_plugin=bool(file))
 
     def _run_as_site_asks(self, submit: Callable[[list[Any]], None], jobs: list[Any]) -> None:
         with as_workflow_error():
@@ -94,58 +71,43 @@ class SlurmCall:
         submit(submissions)
 
     def _as_site_asks(self, job: Any) -> Any:
-        """Give a job or bundle the site's request for a GPU, and lrtl's own jobs their memory."""
-        bundle = job if isinstance(job, bundles.Bundle) else bundles.Bundle([job])
+        """Give a job the site's partition and GPU request, and lrtl's own their memory and time."""
         stated = dict(job.resources.items())
-        resources = with_gpu_request(stated)
-        if bundle.largest in self.workflow.lrtl_adapter.described:
-            resources = with_enough_memory(resources, job.threads)
-        if resources == stated:
-            return job
-        bundle.ask_for(resources)
-        return bundle
+        resources = requests.with_gpu_request(stated)
+        if self._partitions.of_user and not resources.get("slurm_partition"):
+            resources["slurm_partition"] = self._partitions.of_user
+        nodes = job.jobs if job.is_group() else [job]
+        if all(node in self.workflow.lrtl_adapter.described for node in nodes):
+            resources = requests.with_enough_memory(resources, job.threads)
+            if all(_is_estimated(node.rule.resources.get("runtime")) for node in nodes):
+                resources = self._within_partition(job, resources)
+        return job if resources == stated else requests.Request(job, resources)
 
-    def _bundle_jobs(self, scheduler: Any, executor: Any) -> None:
-        """Have short jobs share submissions, and `--jobs` count those."""
-        workflow = self.workflow
-        require(workflow, ["executor_settings.partition_config"], INSTALL_TESTED_PLUGIN)
-        if PLACES not in scheduler.resources:
-            raise unsupported(f"lacks the resource {PLACES}")
-        partition_file = workflow.executor_settings.partition_config or os.getenv(PARTITION_FILE)
-        bundler = bundles.Bundler(
-            self.short_seconds,
-            places=workflow.resource_settings.nodes,
-            running=scheduler.running,
-            user_minutes=partial(user_minutes, workflow),
-            partitions=Partitions(is_chosen_by_plugin=bool(partition_file)),
-        )
-
-        def select_jobs(
-            select: Callable[..., Any], ready: Any, remaining: Any, resources: Any, sizes: Any
-        ) -> Any:
-            """Let Snakemake keep all limits but that of `--jobs`, which the bundler keeps."""
-            if not bundler.free_places:
-                return []
-            selected = select(ready, remaining, resources | {PLACES: len(ready)}, sizes)
-            return selected and bundler.admit(selected)
-
-        for name in SELECTORS:
-            wrap(scheduler, name, select_jobs)
-        wrap(executor, "run_jobs", bundler.run_jobs)
-
-
-def user_minutes(workflow: Any, node: Any) -> int | None:
-    """Give the time limit that the user has specified for a job's rule, or for all jobs."""
-    runtime = node.rule.resources.get("runtime")
-    if runtime is None or _is_estimated(runtime):
-        for_all = workflow.global_resources.get("runtime")
-        minutes = None if for_all is None else for_all.value
-    else:
-        minutes = node.resources.get("runtime")
-    return minutes if isinstance(minutes, int) else None  # it may depend on missing inputs
+    def _within_partition(self, job: Any, resources: dict[str, Any]) -> dict[str, Any]:
+        """Cut an estimated time limit to that of the job's partition."""
+        minutes, limit = resources.get("runtime"), self._partitions.max_minutes(job)
+        if not (limit and minutes and minutes > limit):
+            return resources
+        rule = " and ".join(sorted(job.rules))
+        if rule not in self.shortened_rules:
+            self.shortened_rules.add(rule)
+            logger.warning(
+                f"Jobs of {rule} ask for the {limit} minutes that their partition allows, in place "
+                f"of {minutes}. If that is too short, set their partition or runtime in "
+                "slurm/config.yaml."
+            )
+        return resources | {"runtime": limit}
 
 
 def _is_estimated(runtime: Any) -> bool:
     """Tell whether a rule's resource is lrtl's own time limit, and not one of the user."""
     require(runtime, ["_evaluator"])
     return getattr(runtime._evaluator, "__module__", None) == time_limit.__module__
+
+
+def has_users_limits(workflow: Any, rule_name: str) -> bool:
+    """Tell whether the user has specified any resources for a rule, or limits for all jobs."""
+    if workflow.resource_settings.overwrite_resources.get(rule_name):
+        return True
+    limits = map(workflow.global_resources.get, ("runtime", "mem_mb"))
+    return any(limit is not None and limit.value is not None for limit in limits)

@@ -1,7 +1,7 @@
 """Act on verdicts: choose the jobs to run, restore kept outputs, and record finished jobs."""
 
 import logging
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -43,24 +43,40 @@ class Cache:
     """The results in the working folder, during one call.
 
     A scheduler calls `needed` and then `settle`. When the inputs of a needed job are ready, it
-    either calls `spare`, or runs the job between `start` and `finish`.
+    either calls `spare`, or runs the job between `start` and `finish`. For a joint job, it calls
+    `start_joint` in place of `start`.
+
+    Args:
+        verdicts: on the jobs.
+        joint: the jobs of the sequences of each joint job.
     """
 
-    def __init__(self, verdicts: Verdicts) -> None:
+    def __init__(self, verdicts: Verdicts, joint: Iterable[Sequence[Job]] = ()) -> None:
         self.verdicts = verdicts
+        self._joint = {job.name: jobs for jobs in joint for job in jobs}
+        self._removed: set[str] = set()  # the outputs that `start_joint` has cleared away
         self.planned: dict[str, Job] = {}
         self._lineages: dict[str, Lineage] = {}  # what each job passes on to its readers
 
     def needed(self, wanted: Iterable[str]) -> dict[str, Job]:
         """Choose the jobs that are forced, or that the wanted paths need. This changes no file."""
         verdicts = self.verdicts
-        self.planned = {name: verdicts.jobs[name] for name in verdicts.forced}
-        waiting = [*wanted, *(path for job in self.planned.values() for path in job.inputs)]
+        self.planned, waiting, joined = {}, [*wanted], set()
+
+        def plan(job: Job) -> None:
+            self.planned[job.name] = job
+            waiting.extend(job.inputs)
+            if job.name not in joined:  # a joint job reads all inputs, and makes what is missing
+                for other in self._joint.get(job.name, ()):
+                    joined.add(other.name)
+                    waiting.extend([other.name, *other.inputs])
+
+        for name in verdicts.forced:
+            plan(verdicts.jobs[name])
         while waiting:
             job = verdicts.producers.get(path := waiting.pop())
             if job and job.name not in self.planned and path not in verdicts.of(job).usable:
-                self.planned[job.name] = job
-                waiting += job.inputs
+                plan(job)
         return self.planned
 
     def protect_converted(self) -> None:
@@ -113,6 +129,7 @@ class Cache:
                 remove(Path(f"{job.home}.{suffix}"))
             note_of(job.home).unlink()
         if not (job.step.resumes and job.step.has_record):
+            begun_path(job).unlink(missing_ok=True)  # that of a joint job
             return
         key, code = job_key(verdicts.settings[job.name], inputs), code_of_job(job)
         before = read_json(begun_path(job)) or {}
@@ -124,6 +141,26 @@ class Cache:
         first = record.first if record else before.get("first") or unrecorded
         begun = {"key": key, "code": code, "first": first, "forced": verdicts.of(job).unsettled}
         write_json(begun_path(job), begun)
+
+    def start_joint(self, jobs: Iterable[Job]) -> None:
+        """Remove the outputs that a joint job is to make again. It skips those that exist.
+
+        Each gets its record in advance, so that it counts if the job is interrupted later.
+        """
+        verdicts = self.verdicts
+        for job in jobs:
+            if job.name not in self.planned or job.name in self._removed:
+                continue  # it is current, or an earlier attempt has begun it
+            if self.is_spared(job):
+                self.spare(job)
+                continue
+            self.start(job)
+            remove(job.home)
+            self._removed.add(job.name)
+            if not any(map(verdicts.is_pending, job.inputs)):  # as within a group of jobs
+                begun = {"settings": verdicts.settings[job.name], "inputs": self.hash_inputs(job)}
+                begun["code"] = code_of_job(job)
+                write_json(begun_path(job), (read_json(begun_path(job)) or {}) | begun)
 
     def finish(self, job: Job) -> list[Job]:
         """Record a job that has succeeded.
@@ -202,6 +239,9 @@ class Cache:
             record = record._replace(code=code_of_job(job))  # later edits are told from this
         if record != read_record(home):
             self._write(job, home, record)
+            if not job.step.is_expensive:  # a joint job may have made it
+                note_of(job.home).unlink(missing_ok=True)
+                begun_path(job).unlink(missing_ok=True)
 
     def _traced(self, job: Job, record: Record) -> Record:
         """Add a job's own outputs, and the lineage of its inputs, to the lineage of its record."""

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from lrtl.files.digests import Digest, digest_of
-from lrtl.files.imported import edited_among
+from lrtl.files.imported import edited_among, read_note
 from lrtl.files.precisions import serves
 from lrtl.files.runs import is_converted
 from lrtl.workflow.cache import adoption
@@ -259,7 +259,7 @@ class Verdicts:
         home, found = kept or job.home, self._outputs(job, kept)
         if job.name not in found:
             return Verdict()
-        record = read_record(home)
+        record = read_record(home) or _record_in_advance(job, found[job.name])
         if record and record.settings.get("reader") != self.settings[job.name].get("reader"):
             record = None  # adoption compares the sequence with today's reading of its folder
         if record and self._has_no_repeats(job, record, found[job.name]):
@@ -376,6 +376,15 @@ def begun_path(job: Job) -> Path:
     """Find the file that describes a job's unfinished work."""
     home = job.home
     return home.with_name(f".{home.name}.begun")
+
+
+def _record_in_advance(job: Job, digest: Digest) -> Record | None:
+    """Describe an output that an interrupted joint job has finished."""
+    begun = read_json(begun_path(job)) or {}
+    if "inputs" not in begun:
+        return None
+    record = Record(begun["settings"], begun["inputs"], {"": digest.data}, {}, begun["code"])
+    return record._replace(first=begun.get("first"), imported=read_note(job.home) or None)
 
 
 def _is_damaged(job: Job, digest: Digest) -> bool:

@@ -1,14 +1,11 @@
 """Parameters and resources of the workflow's rules, as functions of their jobs."""
 
 from collections.abc import Callable, Iterable
-from functools import cache
 from typing import Any
 
-from lrtl.datasets.sparse import split_part
 from lrtl.settings.flags import flag, to_flags
 
 PerJob = Callable[..., Any]  # an input, params or resource function, which Snakemake calls per job
-ANY_SEQUENCE = "\0"  # stands for a sequence's name; no path has this character
 
 
 class Wildcards(dict[str, str]):
@@ -16,35 +13,6 @@ class Wildcards(dict[str, str]):
 
     def __getattr__(self, name: str) -> str:
         return self[name]
-
-
-def per_sequence(**inputs: str | PerJob) -> PerJob:
-    """Join the named inputs of a rule with a job per sequence into one function, for `unpack`.
-
-    Such jobs are most of a workflow, so each input function is called once for all sequences of a
-    subfolder. Its result may hold the sequence's name, but must not depend on it in another way.
-    Inputs without files are left out.
-    """
-
-    @cache
-    def for_any(**wildcards: str) -> dict[str, Any]:
-        job = Wildcards(wildcards)
-        found = {name: one(job) if callable(one) else one for name, one in inputs.items()}
-        return {name: paths for name, paths in found.items() if paths}
-
-    def of(wildcards: Any) -> dict[str, Any]:
-        part, sequence = split_part(wildcards.sequence)
-
-        def named(paths: str | list[str]) -> str | list:
-            if isinstance(paths, list):
-                return [*map(named, paths)]
-            # `replace` would drop Snakemake's flags from the path of a bundled file.
-            return paths.replace(ANY_SEQUENCE, sequence) if ANY_SEQUENCE in paths else paths
-
-        found = for_any(**dict(wildcards.items(), sequence=part + ANY_SEQUENCE))
-        return {name: named(paths) for name, paths in found.items()}
-
-    return of
 
 
 def given(*names: str) -> PerJob:

@@ -21,6 +21,7 @@ import numpy as np
 
 from lrtl.datasets import davis_1080p
 from lrtl.settings.excerpts import Excerpts
+from lrtl.settings.joint import SET
 from lrtl.settings.stages import reach_from_end
 from lrtl.settings.subcommands import STEPS, step_of
 from lrtl.workflow.inputs.params import PerJob
@@ -137,7 +138,7 @@ def map_estimates[T](estimate: Callable[[Job], T], jobs: Iterable[Job]) -> list[
     def of(job: Job) -> T:
         if "seed" not in job.wildcards or "sequence" not in job.wildcards:
             return estimate(job)
-        key = job.rule, *{**job.wildcards, "seed": ""}.items()
+        key = job.rule, len(job.outputs), *{**job.wildcards, "seed": ""}.items()
         if key not in known:
             known[key] = estimate(job)
         return known[key]
@@ -192,7 +193,8 @@ def _parts(job: Job, device: str, footage: list[Footage], costs: Costs) -> list[
     work = _amount(job, frames)
     parts = [(work, main)]
     if "adapt" in command.flags:  # test-time adaptation comes first
-        parts.append((command.number("adapt"), costs["adapt", "any", device]))
+        videos = len(footage) if SET.search(job.wildcards.get("sequence", "")) else 1
+        parts.append((videos * command.number("adapt"), costs["adapt", "any", device]))
     if "second_look" in command.flags:
         parts.append((work, costs.get(("components", "second_look", device), main)))
     for step in map(command.value, ("refinement", "outlines", "tracking")):  # on top of merging

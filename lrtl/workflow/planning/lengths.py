@@ -15,6 +15,7 @@ from lrtl.datasets.registry import DATASETS, extent_of
 from lrtl.datasets.sparse import ANNOTATED, CLIP_FRAMES, FRAMES_PER_CLIP, WINDOW, split_part
 from lrtl.files.digests import remembered
 from lrtl.settings.excerpts import FEW_VIDEOS, MIN_WITH_FEW
+from lrtl.settings.joint import SET
 from lrtl.workflow.jobs import Job
 
 MAX_NAMED = 3  # sequences in a message
@@ -95,7 +96,7 @@ def describe_guesses(jobs: Sequence[Job], folder: Path) -> list[str]:
     named = {(j.wildcards.get("dataset", ""), j.wildcards.get("sequence", "")): j for j in jobs}
     unknown: dict[str, list[str]] = defaultdict(list)
     for (dataset, name), job in sorted(named.items()):
-        if name and not split_part(name)[0] and not _footage(job, folder, name):
+        if name and not name.startswith("@") and not _footage(job, folder, name):
             unknown[dataset].append(name)
     lines = []
     for dataset, names in unknown.items():
@@ -127,7 +128,8 @@ def _sequences(job: Job) -> list[str]:
     """Name the sequences of a job. Unless it states some, they are those among its inputs."""
     if names := job.command.flags.get("names"):
         return ",".join(names).split(",")
-    if (name := job.wildcards.get("sequence")) and job.command.verb != "teaching-frames":
+    name = job.wildcards.get("sequence")
+    if name and job.command.verb != "teaching-frames" and not SET.search(name):
         return [name]
     dataset = re.escape(job.wildcards.get("dataset", ""))
     for place in (f"datasets/{dataset}", f"masks/{dataset}/[^/]+/[^/]+"):

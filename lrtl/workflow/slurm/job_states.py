@@ -10,7 +10,7 @@ import os
 import re
 import subprocess
 import time
-from collections import Counter, defaultdict, deque
+from collections import Counter, deque
 from collections.abc import AsyncIterator, Callable, Collection
 from contextlib import suppress
 from itertools import filterfalse
@@ -40,7 +40,6 @@ MAX_OUTAGE_HOURS = 6
 MAX_UNLISTED_CHECKS = 3  # the queue, the accounting or a network file system may lag behind
 SHOWN_LOG_LINES = 30  # Snakemake's own report of the error takes about half of them
 ECHOED_COMMAND = re.compile(r" {8}|\s*$")  # its lines in that report, which would hide the cause
-IS_BUNDLED = "is_bundled"  # a key in the `aux` of a submitted job
 
 logger = logging.getLogger(__name__)
 
@@ -116,20 +115,17 @@ class Watch:
         """Report the jobs that have ended to the executor, and yield the others."""
         executor = self.executor
         executor.next_seconds_between_status_checks = self._interval
-        submissions: dict[str, list[Any]] = defaultdict(list)  # the jobs of a bundle share an id
-        for one in active:
-            submissions[one.external_jobid].append(one)
+        submissions = {one.external_jobid: one for one in active}
         try:
             states = self._final_states(submissions)
         except SlurmError as error:
             self._bear(error)
             states = {}
-        for number, members in submissions.items():
-            if number in states and self._is_settled(number, states[number], members):
-                self._report(number, states[number], members)
+        for number, one in submissions.items():
+            if number in states and self._is_settled(number, states[number], one):
+                self._report(number, states[number], one)
             else:
-                for one in members:
-                    yield one
+                yield one
 
     def run_jobs(self, submit: Callable[[list[Any]], None], jobs: list[Any]) -> None:
         """Submit jobs after an outage, in which they would only use up their attempts."""
@@ -149,10 +145,10 @@ class Watch:
     def _interval(self) -> int:
         return self.settings.init_seconds_before_status_checks
 
-    def _final_states(self, submissions: dict[str, list[Any]]) -> dict[str, str]:
+    def _final_states(self, submissions: dict[str, Any]) -> dict[str, str]:
         """Find the jobs that have ended. The queue comes first, as only it knows of a requeue."""
         name = self.executor.run_uuid
-        clusters = {number: clusters_of(one.job) for number, (one, *_) in submissions.items()}
+        clusters = {number: clusters_of(one.job) for number, one in submissions.items()}
         listed: dict[str, Status] = {}
         for some in {*clusters.values()}:
             listed |= queue_states(name, some)
@@ -170,7 +166,7 @@ class Watch:
             if number in accounted and accounted[number].state in ENDED:
                 ended[number] = accounted[number].state
             elif self.unlisted[number] >= MAX_UNLISTED_CHECKS:
-                is_marked = all(has_finished(one.job) for one in submissions[number])
+                is_marked = has_finished(submissions[number].job)
                 ended[number] = "COMPLETED" if is_marked else UNLISTED
         self.failing = Counter({number: self.failing[number] + 1 for number in ended})
         return ended
@@ -208,36 +204,30 @@ class Watch:
             self.named.add(key)
             logger.warning(text)
 
-    def _is_settled(self, number: str, state: str, members: list[Any]) -> bool:
-        """Cancel a failed job, which Slurm might requeue or still run, and wait for its marks."""
+    def _is_settled(self, number: str, state: str, submitted: Any) -> bool:
+        """Cancel a failed job, which Slurm might requeue or still run."""
         if state == "COMPLETED":
             return True
         try:
-            slurm("scancel", *_on(clusters_of(members[0].job)), number)
+            slurm("scancel", *_on(clusters_of(submitted.job)), number)
         except (SlurmError, FileNotFoundError) as error:
             if state not in ENDED and not IS_GONE.search(str(error)):
                 self._say_once(f"cancel {number}", f"Waiting to cancel job {number}: {error}")
                 self.failing[number] = 0
                 return False
-        if members[0].aux.get(IS_BUNDLED):  # a network file system may hide its marks for a while
-            return self.failing[number] >= MAX_UNLISTED_CHECKS
         return state in ENDED or self.failing[number] > 1  # it has had the time to stop
 
-    def _report(self, number: str, state: str, members: list[Any]) -> None:
-        """Report each job of a submission. One that has finished in a failed bundle counts."""
-        log = members[0].aux["slurm_logfile"]
-        is_log_shown = False
-        for one in members:
-            is_marked = one.aux.get(IS_BUNDLED) and has_finished(one.job)
-            remove_marks(one.job)
-            if state == "COMPLETED" or is_marked:
-                self.executor.report_job_success(one)
-            else:
-                text = f"SLURM-job '{number}' failed, SLURM status is: '{state}'. "
-                if not is_log_shown and not _has_logged(one.job):
-                    text += _describe_end(log)
-                    is_log_shown = True
-                self.executor.report_job_error(one, msg=text, aux_logs=[str(log)])
+    def _report(self, number: str, state: str, submitted: Any) -> None:
+        """Tell the executor how a job has ended."""
+        log = submitted.aux["slurm_logfile"]
+        remove_marks(submitted.job)
+        if state == "COMPLETED":
+            self.executor.report_job_success(submitted)
+        else:
+            text = f"SLURM-job '{number}' failed, SLURM status is: '{state}'. "
+            if not _has_logged(submitted.job):
+                text += _describe_end(log)
+            self.executor.report_job_error(submitted, msg=text, aux_logs=[str(log)])
         if state == "COMPLETED" and not self.settings.keep_successful_logs:
             with suppress(OSError):
                 log.unlink()

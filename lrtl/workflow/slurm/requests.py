@@ -6,10 +6,44 @@ change the submission of a job that has the resource `gpu`, and of no other.
 
 import math
 import shlex
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
+from lrtl.workflow.jobs import Job
+
 OPTIONS = ("gpus", "gres")  # of sbatch
+SUBMITTED_WITH = "submitted_with"  # among a planned job's resources: the id of its group
+
+
+class Request:
+    """Stands for a job or group while the executor submits it. Its node gets its own resources."""
+
+    def __init__(self, job: Any, resources: dict[str, Any]) -> None:
+        self.job = job
+        self.resources = type(job.resources)(fromdict=resources)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.job, name)
+
+
+def format_command(command_of: Callable[[Any], str], job: Any) -> str:
+    """Give the command of the job itself."""
+    return command_of(job.job if isinstance(job, Request) else job)
+
+
+def report_job(report: Callable[..., None], submitted: Any, *args: Any, **options: Any) -> None:
+    """Report on the job itself."""
+    if isinstance(submitted.job, Request):
+        submitted = replace(submitted, job=submitted.job.job)
+    report(submitted, *args, **options)
+
+
+def describe_submissions(jobs: Sequence[Job]) -> str:
+    """Count the submissions of some jobs."""
+    submissions = {job.resources.get(SUBMITTED_WITH, index): job for index, job in enumerate(jobs)}
+    on_gpu = sum(job.uses_gpu for job in submissions.values())
+    return f"Submissions on Slurm: about {len(submissions)}, of which {on_gpu} ask for a GPU."
 
 
 def partition_of(resources: Mapping[str, Any]) -> str | None:

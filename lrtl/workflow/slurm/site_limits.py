@@ -32,7 +32,8 @@ class Partitions:
             rows = []
         self.minutes = {name: _read_minutes(limit) for name, _, limit in rows}
         default = next((name for name, star, _ in rows if star), "")
-        self.default = "" if is_chosen_by_plugin else os.environ.get("SBATCH_PARTITION") or default
+        self.of_user = "" if is_chosen_by_plugin else os.environ.get("SBATCH_PARTITION", "")
+        self.default = "" if is_chosen_by_plugin else self.of_user or default
 
     def max_minutes(self, job: Any) -> int | None:
         """Give the longest time limit with which a job can start, if there is one."""
@@ -49,7 +50,7 @@ class Refusals:
     Snakemake takes them for running jobs, so they keep their places and their attempts.
 
     Args:
-        submit: submits one job or bundle, and reports the outcome before it returns.
+        submit: submits one job or group, and reports the outcome before it returns.
     """
 
     def __init__(self, submit: Callable[[Any], None]) -> None:

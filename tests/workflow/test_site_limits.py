@@ -1,7 +1,6 @@
 """The limits of the user and of the site, with mocks of Slurm and of Snakemake's jobs."""
 
 import asyncio
-import random
 import re
 from pathlib import Path
 from types import SimpleNamespace as Namespace
@@ -9,8 +8,8 @@ from types import SimpleNamespace as Namespace
 import pytest
 from snakemake.iocontainers import ResourceList
 
+from lrtl.datasets import davis
 from lrtl.workflow.slurm import site_limits
-from lrtl.workflow.slurm.bundles import MAX_JOBS, Bundler
 from lrtl.workflow.slurm.site_limits import Partitions, Refusals
 from tests.conftest import ROOT
 from tests.workflow.helpers import ON_SLURM, call
@@ -21,9 +20,8 @@ REFUSAL = "sbatch: error: QOSMaxSubmitJobPerUserLimit"
 
 
 class Node:
-    def __init__(self, jobid, rule="merge", runtime=20, priority=0, **resources):
+    def __init__(self, jobid, rule="merge", runtime=20, **resources):
         self.jobid, self.name, self.rule = jobid, rule, Namespace(name=rule)
-        self.attempt, self.priority = 1, priority
         self.resources = ResourceList(fromdict={"runtime": runtime, "mem_mb": 1000} | resources)
 
 
@@ -38,71 +36,17 @@ def sinfo(monkeypatch):
     monkeypatch.setattr(site_limits, "slurm", lambda *_: SINFO)
 
 
-def submit(bundler, nodes):
-    submitted = []
-    bundler.run_jobs(submitted.extend, bundler.admit(nodes))
-    return submitted
-
-
-def nodes_of(submission):
-    return getattr(submission, "nodes", [submission])
-
-
-@pytest.mark.parametrize("seed", range(10))
-def test_no_history_of_failures_exceeds_the_places_or_the_users_time(sinfo, seed):
-    rng = random.Random(seed)
-    places, limits = rng.choice([1, 2, 5]), {"a": None, "b": 20, "c": 3}
-    rules = rng.choices([*limits], k=120)
-    ready = [Node(n, rule, limits[rule] or 20) for n, rule in enumerate(rules)]
-    seconds = {node: rng.choice([None, 16, 60, 135]) for node in ready}
-    running, queue, finished = set(), [], []
-    bundler = Bundler(seconds, places, running, lambda node: limits[node.name], Partitions())
-    while ready or queue:
-        for submission in submit(bundler, ready):
-            assert submission.resources.runtime <= (limits[submission.name] or 30)
-            queue.append([*nodes_of(submission)])
-            assert len(queue[-1]) == 1 or {node.attempt for node in queue[-1]} == {1}
-            running.update(queue[-1])
-        ready = [node for node in ready if node not in running]
-        assert len(queue) == places if ready else len(queue) <= places
-        ending = rng.choice(queue)  # its jobs are reported one by one
-        running.remove(node := ending.pop())
-        queue = [members for members in queue if members]
-        if rng.random() < 0.3:
-            node.attempt += 1
-            ready.append(node)
-        else:
-            finished.append(node)
-    assert len(finished) == len(seconds)
-
-
-def test_one_place_takes_a_whole_bundle_unless_another_job_has_priority(sinfo):
-    nodes = [Node(n, slurm_partition="long", mem_mb=n) for n in range(2 * MAX_JOBS)]
-    bundler = Bundler(dict.fromkeys(nodes, 20), 1, set(), lambda _: None, Partitions())
-    (bundle,) = submit(bundler, nodes)
-    assert bundle.nodes == nodes[:MAX_JOBS] and bundle.resources.mem_mb == MAX_JOBS - 1
-    assert bundle.resources.runtime == 47  # a quarter of an hour, and three times 640 seconds
-    urgent = Node(99, "train", priority=1)
-    assert submit(bundler, [*nodes, urgent]) == [urgent]
-
-
 @pytest.mark.parametrize(
-    ("resources", "user_minutes", "minutes"),
+    ("resources", "minutes"),
     [
-        ({}, None, 30),
-        ({}, 200, 200),  # a QOS may allow more than the partition
-        ({"slurm_partition": "long"}, None, 200),
-        ({"slurm_partition": "short,open"}, None, 200),
-        ({"clusters": "far"}, None, 200),
+        ({}, 30),
+        ({"slurm_partition": "long"}, 2880),
+        ({"slurm_partition": "short,open"}, None),
+        ({"clusters": "far"}, None),
     ],
 )
-def test_only_our_own_time_limit_gives_way_to_the_partition(
-    sinfo, caplog, resources, user_minutes, minutes
-):
-    nodes = [Node(n, "train", 200, **resources) for n in range(2)]
-    bundler = Bundler(dict.fromkeys(nodes), 2, set(), lambda _: user_minutes, Partitions())
-    assert [job.resources.runtime for job in submit(bundler, nodes)] == [minutes] * 2
-    assert len(caplog.messages) == (minutes < 200)
+def test_the_limit_is_that_of_the_jobs_partition(sinfo, resources, minutes):
+    assert Partitions().max_minutes(Node(1, **resources)) == minutes
 
 
 def test_the_default_partition_may_be_chosen_elsewhere(sinfo, monkeypatch):
@@ -165,8 +109,9 @@ def prepare(project, sbatch, *flags, sequences=3):
 
 
 @pytest.mark.long
-def test_a_refused_bundle_waits_and_keeps_its_attempt(project):
-    run, calls = prepare(project, f"test $(wc -l < calls) -lt 3 && echo {REFUSAL} >&2", "--jobs=1")
+def test_a_refused_job_waits_and_keeps_its_attempt(project):
+    refusing = f"test $(wc -l < calls) -lt 3 && echo {REFUSAL} >&2"
+    run, calls = prepare(project, refusing, sequences=1)
     assert len(calls) == 3 and len({*calls}) == 1, run.text
     assert run.text.count("QOSMaxSubmitJobPerUserLimit") == 1
 
@@ -182,10 +127,38 @@ def test_a_refused_bundle_waits_and_keeps_its_attempt(project):
 )
 def test_no_attempt_asks_for_more_than_the_user_has_specified(project, flags):
     run, calls = prepare(project, "", "--retries=1", *flags)
-    assert len(calls) == 1 + 3, run.text  # a bundle, and each job again
+    assert len(calls) == 2 * 3, run.text
     assert {re.search(r" -t (\d+) --mem (\d+) ", line).groups() for line in calls} == {
         ("10", "700")
     }
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("flags", "minutes"),
+    [([], "10"), (["--set-resources=prepare:runtime=200"], "200")],  # a QOS may allow more
+)
+def test_only_our_own_time_limit_gives_way_to_the_partition(project, flags, minutes):
+    (project.parent / "bin/sinfo").write_text("#!/bin/sh\necho 'main*|10:00'\n")
+    run, calls = prepare(project, "", *flags)
+    assert [re.search(r" -t (\d+) ", line)[1] for line in calls] == [minutes] * 3, run.text
+    assert run.text.count("that their partition allows") == (not flags)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("flags", "submissions", "minutes"),
+    [([], 2, 25), (["--set-resources=prepare:runtime=7"], 12, 7)],
+)
+def test_a_benchmark_is_unpacked_in_groups_within_all_limits(project, flags, submissions, minutes):
+    (project.parent / "bin/sinfo").write_text("#!/bin/sh\necho 'main*|25:00'\n")
+    (project.parent / "bin/sbatch").write_text('#!/bin/sh\necho "$@" >> calls\nexit 1\n')
+    (project / "resources/archives").mkdir(parents=True)
+    (project / "resources/archives" / davis.ARCHIVE).touch()
+    targets = [f"results/datasets/davis/{name}" for name in davis.SEQUENCES[:12]]
+    run = call(project, *targets, *ON_SLURM, *flags, "--config", "preflight=false")
+    asked = re.findall(r" -t (\d+) ", (project / "calls").read_text())
+    assert len(asked) == submissions and max(map(int, asked)) == minutes, run.text
 
 
 @pytest.mark.long
@@ -196,7 +169,7 @@ def test_the_partition_of_a_plain_sbatch_is_taken(project, monkeypatch):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", ["_job_selector", "_executor.run_uuid"])
+@pytest.mark.parametrize("name", ["running", "_executor.run_uuid"])
 def test_a_missing_internal_stops_the_call_before_any_submission(project, name):
     (project / "Snakefile").write_text(
         f'include: "{ROOT}/Snakefile"\n'
