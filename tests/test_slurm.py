@@ -15,8 +15,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from lrtl.datasets import davis
 from lrtl.files.images import write_mask
+from lrtl.workflow.cache.records import read_record
 from tests.conftest import command_line, edit, environment, repeatable_bytes, snakemake
+from tests.datasets.images import encoded, write_archive
 from tests.failing_jobs import assert_failed, lay_out_rest, run_targets
 from tests.miniature import TABLE, assert_whole_table, lay_out_miniature
 from tests.recordings import write_h264
@@ -105,9 +108,9 @@ if sys.argv[0].endswith("/lrtl") and sys.argv[1] == "merge":
         if experiment == "lrtl_averaged":
             os._exit(1)
 """
-# Notes the length of the queue after each submission. It cancels the first group before that runs.
+# Notes the length of the queue after each submission. It cancels the first of `prepare` at once.
 SBATCH = """#!/bin/sh
-case "$*" in *"--local-groupid"*) mkdir cancelled 2>/dev/null && hold=--hold;; esac
+case "$*" in *rule_prepare*) mkdir cancelled 2>/dev/null && hold=--hold;; esac
 job=$({sbatch} $hold "$@") || exit
 squeue --noheader | wc -l >> queued
 test -z "$hold" || scancel "$job"
@@ -239,6 +242,21 @@ def test_a_damaged_video_blocks_no_sound_one(tmp_path, slurm):
     assert run.returncode and "torn.mp4" in (project / "logs/prepare/mine/torn.log").read_text()
     assert [(project / target).exists() for target in targets] == [True, True, False]
     assert run.stderr.count(SUBMITTED) == 4  # each video, and the damaged one again
+
+
+def test_a_benchmark_is_unpacked_by_one_group(tmp_path, slurm):
+    project, names = ask_every_second(lay_out_project(tmp_path / "project")), davis.SCORED[:5]
+    frame, files = np.zeros((32, 48, 3), np.uint8), {}
+    for name in names:
+        files[f"{davis.FRAMES}/{name}/00000.jpg"] = encoded(frame, "JPEG")
+        files[f"{davis.MASKS}/{name}/00000.png"] = encoded(frame[..., 0], "PNG")
+        files |= {path.replace("00000", "00001"): data for path, data in files.items()}
+    (project / "resources/archives").mkdir(parents=True)
+    write_archive(project / "resources/archives" / davis.ARCHIVE, files)
+    targets = [f"results/datasets/davis/{name}" for name in names]
+    run = snakemake(project, *THROUGH_SLURM, *targets, config=["preset=short"])
+    assert run.returncode == 0 and run.stderr.count(SUBMITTED) == 1, run.stderr
+    assert all(read_record(project / target) for target in targets)
 
 
 def run_out_of_time(folder: Path, rule: str, target: str, seconds: int) -> tuple[str, list[int]]:
@@ -384,7 +402,7 @@ def half_hour_partition(slurm):
 def test_the_miniature_of_the_default_preset_through_slurm(
     checkout, half_hour_partition, comet, monkeypatch
 ):
-    """One group is cancelled. One job fails once, and only it is submitted again."""
+    """One job is cancelled. Another fails once, and only it is submitted again."""
     lay_out_miniature(checkout, comet)
     monkeypatch.setenv("LRTL_DEVICE", "cpu")
     (site := checkout / "site").mkdir()
