@@ -10,8 +10,9 @@ ARG COTRACKER=no
 ARG PACKAGES=
 
 ENV PIP_NO_CACHE_DIR=1 PIP_ROOT_USER_ACTION=ignore
+# A dependency of Snakemake has no wheel, and needs a C compiler.
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends git \
+    && apt-get install --yes --no-install-recommends gcc git libc6-dev \
     && rm -rf /var/lib/apt/lists/*
 
 # Images are shared, so a mirror's login must not be copied into one.

@@ -138,6 +138,11 @@ def test_the_plain_command_keeps_eight_cards_busy_with_one_job_each(
     lay_out_miniature(checkout, comet, names)
     config = MINIATURE | {"sequences": ",".join(names), "preset": "paper"}
     config["flow"] = config["flow"] | {"updates": 1, "gaps": [-1, 1]}
+    config["tracks"] = config["tracks"] | {
+        "queries": "shared",
+        "coverage": 0.5,
+        "auxiliary": "none",
+    }
     config["samples"] = config["samples"] | {"quad_gaps": [1]}
     config["training"] = config["training"] | {"workers": 0}
     config["experiments"] = {"tiny": {"network": {"network": "unet", "width": 4}}}

@@ -28,7 +28,8 @@ class Span(NamedTuple):
 
 @cache
 def hold(device: str) -> None:
-    if folder := os.environ.get(FOLDER):
+    is_job = Path(sys.argv[0]).name == "lrtl"  # and not the preflight check
+    if is_job and (folder := os.environ.get(FOLDER)):
         note = Path(folder, f"{os.getpid()} {device}")
         note.touch()
         wave = len(cards.FREE_MIB)
