@@ -374,6 +374,7 @@ tables:
   davis17m: [proposals, layered, refined, lrtl, segment, segment_refined, segment_ar]
   ytvos18m: [proposals, layered, refined]
   sprites: [proposals, layered, refined]
+  testbed: [flow_only, tracks_only]
 
 # results/{dataset}_stills.csv scores networks on these benchmarks of still images.
 stills: [cub, duts, ecssd, omron]
@@ -394,7 +395,7 @@ datasets:
   ytvos18m:
     flow: {gaps: [-3, -1, 1, 3]}
     samples: {quad_gaps: [3]}
-  # The demo and the sprites have the same settings at every preset.
+  # The demo, the sprites and the test bed have the same settings at every preset.
   demo:
     seeds: [0]
     flow: {estimator: dis_fast, size: [180, 320], gaps: [-1, 1], updates: 1, precision: float32}
@@ -437,6 +438,29 @@ datasets:
     }
     merge: {
       affinity: proposals, refinement: none, outlines: appearance, steady: 5, field_of_view: whole,
+      fixed_camera: ignore, tracking: none,
+    }
+  # A run takes seconds. With more components or fewer quads, some seeds miss the objects.
+  testbed:
+    seeds: [0, 1, 2]
+    flow: {estimator: dis, size: [90, 160], gaps: [-1, 1], updates: 1, precision: float32}
+    tracks: {
+      tracker: rendered, size: [180, 320], radius: 15, windows: shifted, stride: 8,
+      queries: every_frame, coverage: 0.95, auxiliary: paper, precision: float32,
+    }
+    samples: {
+      quads: 4, quad_gaps: [1], flow_size: [32, 48], flow_centre: median, track_count: 256,
+      track_visibility: 0.1, track_floor: 0.05, track_filter: 1, context: 7, neighbours: 0,
+      window_survival: 0.0, window_sides: both, moving_share: 0.0,
+    }
+    network: {network: unet, width: 8, components: 2, input_size: [32, 48]}
+    losses: {track_scale: 0.0, polynomial_basis: false}
+    training: {
+      steps: 120, decay_steps: 120, learning_rate: 0.01, weight_decay: 1.0e-4, warmup_steps: 10,
+      gradient_clip: 5.0, ema_cap: 0.9999, ema_warmup: 100, ema_every: 0, precision: float32, workers: 0,
+    }
+    merge: {
+      affinity: motion, refinement: none, outlines: components, steady: 0, field_of_view: whole,
       fixed_camera: ignore, tracking: none,
     }
   # These are the clips of `lrtl segment` and `lrtl predict`.

@@ -33,13 +33,14 @@ from lrtl.datasets import (
     fbms59,
     segtrackv2,
     sprites,
+    testbed,
     ytvos18m,
 )
 from lrtl.datasets.extents import Extent
 from lrtl.datasets.layout import Sequence
 from lrtl.datasets.stills import BENCHMARKS
 
-MODULES = (davis, segtrackv2, fbms59, davis17m, ytvos18m, demo, sprites, clips)
+MODULES = (davis, segtrackv2, fbms59, davis17m, ytvos18m, demo, sprites, testbed, clips)
 DATASETS: dict[str, ModuleType] = {module.NAME: module for module in MODULES}
 ARCHIVES = {name: at for module in MODULES for name, at in module.ARCHIVES.items()}
 ARCHIVES |= {name: at for images in BENCHMARKS.values() for name, at in images.archives.items()}

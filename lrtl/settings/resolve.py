@@ -26,7 +26,7 @@ from lrtl.settings.stages import PACE, SECTIONS, choose_decoder, weighs_tracks
 
 METHODS = {"flow": ("estimator", ESTIMATORS), "tracks": ("tracker", TRACKERS)}
 # These train networks of their own, which the decoder's losses and optimiser were not tuned for.
-WITHOUT_FEATURES = ("demo", "sprites", SYNTHETIC)
+WITHOUT_FEATURES = ("demo", "sprites", "testbed", SYNTHETIC)
 AS_PAPER = "_as_paper"
 SELF_TRAINED = "lrtl_self_trained"  # the recommended experiment
 # The keys of an experiment that give it components of its own.

@@ -21,19 +21,21 @@ def scene(sequence: str, seed: int, length: int) -> Scene:
     if sequence == "comet":
         pan = _background(rng, MEADOW, -1.1 * t, 0.25 * t, 0.001 * t, 1 + 0.0015 * t)
         x, y = 52 + 4.2 * t, 112 - 34 * np.sin(wave / 2) + 4 * np.sin(2 * wave)
-        return _scene(length, pan, _object(rng, RED, 34, x, y, 0.05 * t, 1 + 0.2 * np.sin(wave)))
+        return _scene(length, pan, draw_shape(rng, RED, 34, x, y, 0.05 * t, 1 + 0.2 * np.sin(wave)))
     if sequence == "duet":
         pan = _background(rng, STREET, 0.8 * t, -0.3 * np.sin(wave) * 6, 0 * t, 1 + 0 * t)
-        first = _object(rng, BLUE, 30, 60 + 3.6 * t, 62 + 16 * np.sin(wave), -0.04 * t, 1 + 0 * t)
+        first = draw_shape(
+            rng, BLUE, 30, 60 + 3.6 * t, 62 + 16 * np.sin(wave), -0.04 * t, 1 + 0 * t
+        )
         x, y = width - 62 - 3.4 * t, 122 - 14 * np.sin(wave)
         return _scene(
-            length, pan, first, _object(rng, PINK, 27, x, y, 0.06 * t, 1 + 0.1 * np.sin(wave))
+            length, pan, first, draw_shape(rng, PINK, 27, x, y, 0.06 * t, 1 + 0.1 * np.sin(wave))
         )
     pan = _background(rng, SHORE, -0.7 * t, 0.2 * t, -0.0015 * t, 1 + 0 * t)
     # Frames 17 to 31 stand still on the background: the object moves with it alone.
     moving = np.concatenate([np.arange(17), np.full(15, 16), np.arange(17, 33)])
     x, y = 60 + 5.2 * moving - 0.7 * t, 56 + 2.0 * moving + 0.2 * t
-    return _scene(length, pan, _object(rng, RED[:, ::-1], 33, x, y, 0.045 * moving, 1 + 0 * t))
+    return _scene(length, pan, draw_shape(rng, RED[:, ::-1], 33, x, y, 0.045 * moving, 1 + 0 * t))
 
 
 def _scene(length: int, *layers: Rigid) -> Scene:
@@ -49,7 +51,7 @@ def _background(
     return Rigid(texture, None, similarity(width / 2 + x, height / 2 + y, *pose))
 
 
-def _object(
+def draw_shape(
     rng: np.random.Generator, colours: np.ndarray, radius: float, *pose: np.ndarray
 ) -> Rigid:
     """A lobed shape of about `radius` px; its outline has no symmetry."""

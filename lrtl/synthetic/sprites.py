@@ -190,10 +190,10 @@ def _draw_camera(rng: np.random.Generator, length: int) -> Camera:
     focal = SIZE[1] * rng.uniform(0.8, 1.8)
     kind = rng.choice(3, p=(0.7, 0.2, 0.1))
     pace = 0.05 if kind == 1 else log_uniform(rng, 0.3, 0.03 * SIZE[1])
-    steps = pace / focal * _path(rng, length, 6) * (0.4, 0.7, 0.3, 1, 0.3, 0.8)
+    steps = pace / focal * draw_path(rng, length, 6) * (0.4, 0.7, 0.3, 1, 0.3, 0.8)
     if kind == 2:
         steps += 0.5 * pace / focal * rng.normal(0, 1, steps.shape)
-    path = _sum_from_middle(steps)
+    path = sum_from_middle(steps)
     turned = np.stack([cv2.Rodrigues(turn)[0] for turn in path[:, :3]])
     return Camera(turned, path[:, 3:], focal, pace)
 
@@ -216,8 +216,8 @@ def _draw_object(
         speed = max(speed, pace * rng.uniform(0.5, 1.5))
     heading = rng.normal(0, 0.5) + np.pi * rng.integers(2)
     along = np.array([np.cos(heading), np.sin(heading), 0, 0])
-    wander = _path(rng, length, 4) * (0.4, 0.4, 0.5 / radius, 0.3 / radius)
-    x, y, turn, growth = _sum_from_middle(speed * (along + wander) * awake[:, None]).T
+    wander = draw_path(rng, length, 4) * (0.4, 0.4, 0.5 / radius, 0.3 / radius)
+    x, y, turn, growth = sum_from_middle(speed * (along + wander) * awake[:, None]).T
     own = stands @ _similar(x, y, turn, np.exp(growth.clip(-0.5, 0.5)))
     parts = [_sprite(rng, paint, _outline(rng, radius), own, rng.uniform(0, 0.2), awake)]
     phase, rhythm = rng.uniform(0, 6), rng.uniform(0.2, 0.8)
@@ -286,18 +286,18 @@ def _sprite(
     if bend:
         waves = rng.normal(0, 1, (3, 2)) * 4 / reach
         size = bend / 3 / np.linalg.norm(waves, axis=1).clip(1e-3)
-        steps = 0.15 * _path(rng, length, 6) * (1 if awake is None else awake[:, None])
+        steps = 0.15 * draw_path(rng, length, 6) * (1 if awake is None else awake[:, None])
         bends = size[:, None] * np.sin(np.cumsum(steps, 0)).reshape(length, 3, 2)
     return Sprite(texture, distance, motion, waves, bends)
 
 
-def _path(rng: np.random.Generator, length: int, count: int) -> np.ndarray:
+def draw_path(rng: np.random.Generator, length: int, count: int) -> np.ndarray:
     """Sample smooth random paths (T, count) of about unit variance."""
     knots = rng.standard_normal((KNOTS, count))
     return cv2.resize(knots, (count, length), interpolation=cv2.INTER_CUBIC)
 
 
-def _sum_from_middle(steps: np.ndarray) -> np.ndarray:
+def sum_from_middle(steps: np.ndarray) -> np.ndarray:
     """Accumulate steps (T, n) into positions relative to the middle frame."""
     path = np.cumsum(steps, 0)
     return path - path[len(path) // 2]

@@ -1,13 +1,15 @@
-"""The exact tracks of the synthetic dataset `sprites`, as a control for the trajectory loss."""
+"""The exact tracks of the synthetic datasets, as a control for the losses of tracks."""
 
 from pathlib import Path
 
 import numpy as np
 
-from lrtl.datasets import sprites
+from lrtl.datasets import sprites, testbed
 from lrtl.datasets.layout import Sequence
 from lrtl.settings.stages import TracksConfig
 from lrtl.synthetic.render import SIZE
+
+RENDERED = {dataset.NAME: dataset for dataset in (sprites, testbed)}
 
 
 class RenderedTracks:
@@ -19,12 +21,13 @@ class RenderedTracks:
 
     def __init__(self, source: Path, config: TracksConfig) -> None:
         video = Sequence.distinct(source)
-        if video.dataset != sprites.NAME:
+        if video.dataset not in RENDERED:
             raise ValueError(
-                f"{source} is not of the dataset {sprites.NAME}, so its exact tracks are unknown; "
-                "set tracks.tracker to another tracker"
+                f"{source} is not of the dataset {' or '.join(RENDERED)}, so its exact tracks are "
+                "unknown; set tracks.tracker to another tracker"
             )
-        self.scene = sprites.scene(sprites.SEQUENCES.index(video.name))
+        dataset = RENDERED[video.dataset]
+        self.scene = dataset.scene(dataset.SEQUENCES.index(video.name))
         self.frames, self.size, self.made_by = len(video.frames), SIZE, {"content": video.content}
 
     def track(
