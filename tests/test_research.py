@@ -1,63 +1,111 @@
-"""The tutorial for researchers, followed with two videos, two seeds and two steps."""
+"""The tutorial for researchers at its full size, and the conclusions that its text draws."""
 
 import doctest
 import re
 import shutil
 
+import numpy as np
 import pytest
 
+from bench.testbed import OTHER_SEEDS, PAPERS_LOSS, gain
+from lrtl.datasets import testbed
+from lrtl.files.images import read_mask
 from lrtl.files.tables import read_csv
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 from tests.extending import BLOCK, change, follow, run
+from tests.files.helpers import compile_latex
 
 pytestmark = pytest.mark.long
 
 PAGE = "research.md"
-SMALLER = {
-    "[comet, duet, pause]": "[comet, duet]",
-    "seeds: [0, 1, 2]": "seeds: [0, 1]",
-    "steps: 200, decay_steps: 200": "steps: 2, decay_steps: 2",
-    "  demo:\n": "  demo:\n    flow: {size: [135, 240]}\n    tracks: {stride: 9}\n",
-}
+TITLES = re.findall("^## (.*)", (ROOT / "docs" / PAGE).read_text(), re.MULTILINE)
+LATER = TITLES.index("Try another value")
+MAX_SEED_INTERVAL = 10  # points of J
+MAX_TIE = 4  # points of J between rows that are as good, on any processor
 
 
 @pytest.fixture(scope="module")
-def project(tmp_path_factory):
-    """A project after the whole tutorial. `before` is a copy of its runs before the third row."""
+def compared(tmp_path_factory):
+    """A project after the first comparison and its diagnosis. `before` is a copy of its runs."""
     run(parent := tmp_path_factory.mktemp("research"), "lrtl init study", ROOT)
     project = parent / "study"
-    first, *others = re.findall("^## (.*)", (ROOT / "docs" / PAGE).read_text(), re.MULTILINE)
-    follow(project, first, ROOT, PAGE)
-    for old, new in SMALLER.items():
-        change(project / "config.yaml", old, new)
-    for title in others:
-        if title == "Try another value":
-            shutil.copytree(project / "results/runs", project / "before")
+    for title in TITLES[:LATER]:
         follow(project, title, ROOT, PAGE)
+    shutil.copytree(project / "results/runs", project / "before")
     return project
 
 
+@pytest.fixture(scope="module")
+def project(compared):
+    """The same project after the whole tutorial."""
+    for title in TITLES[LATER:]:
+        follow(compared, title, ROOT, PAGE)
+    return compared
+
+
 def first_step(project, experiment):
-    return read_csv(project / f"results/runs/demo/{experiment}/seed0/metrics.csv").iloc[0]
+    return read_csv(project / f"results/runs/testbed/{experiment}/seed0/metrics.csv").iloc[0]
+
+
+def difference(project, experiment, other="tracks_only"):
+    pairs = read_csv(project / "results/testbed_differences.csv")
+    return pairs.set_index(["experiment", "compared_with"]).loc[experiment, other]
+
+
+def diagnosis(project, name):
+    return read_csv(project / "results/diagnosis/testbed/velocity" / name).set_index("sequence")
+
+
+def test_the_papers_loss_learns_the_objects_and_the_broken_one_does_not(compared):
+    assert PAPERS_LOSS.read(compared).mean(axis=1).min() > 75
+    assert difference(compared, "shuffled")["high"] < -50
+    assert "has collapsed" in (compared / "logs/train/testbed/shuffled/seed0.log").read_text()
+
+
+def test_other_seeds_make_no_difference(compared):
+    run(compared, f"snakemake --cores 1 {' '.join(OTHER_SEEDS.targets)}", ROOT)
+    _, low, high = gain(compared, OTHER_SEEDS)
+    assert low < 0 < high and high - low < MAX_SEED_INTERVAL
+
+
+def test_flow_alone_is_as_good_and_the_variant_is_worse(compared):
+    assert abs(difference(compared, "flow_only")["J_difference"]) < MAX_TIE
+    assert difference(compared, "velocity")["high"] < 0
+
+
+def test_the_variant_shows_the_objects_before_training(compared):
+    losses = diagnosis(compared, "motion.csv")
+    assert len(losses) == len(testbed.SCORED) and {*losses["shown_by"]} == {"custom"}
+    assert (losses["custom_true"] < 0.8 * losses["custom_single"]).all()
+
+
+def test_the_diagnosis_blames_the_loss(compared):
+    before, after = (diagnosis(compared, name) for name in ("motion.csv", "seed0.csv"))
+    assert after["custom_true"].to_dict() == before["custom_true"].to_dict()
+    assert after["J"].is_monotonic_increasing and {*after["failure"]} <= {"motion", "none"}
+    assert (after["J_union"] - after["J"] < 1).all()
+    assert (after["custom_network"] < after["custom_true"]).all()
+    picture = compared / "results/diagnosis/testbed/velocity/seed0/pair02.png"
+    assert picture.stat().st_size > 10_000
+
+
+def test_the_variants_masks_cover_the_shapes_and_a_rim(compared):
+    true, found = (
+        np.stack([read_mask(path) > 0 for path in sorted((compared / folder).rglob("*.png"))])
+        for folder in (
+            "results/datasets/testbed/pair02",
+            "results/masks/testbed/velocity/seed0/pair02",
+        )
+    )
+    assert found[true].mean() > 0.95 and found.sum() > 1.2 * true.sum()
 
 
 def test_the_loss_takes_the_place_of_the_papers(project):
-    plain, own = first_step(project, "lrtl"), first_step(project, "velocity")
+    own = first_step(project, "velocity")
     assert own["custom"] > first_step(project, "rank_five")["custom"] > 0
-    expected = plain["loss"] - 5e-5 * plain["trajectory"] + 0.01 * own["custom"]
-    assert own["loss"] == pytest.approx(expected, rel=1e-3) and "trajectory" not in own
-
-
-def test_it_is_judged_before_and_after_training(project):
-    folder = project / "results/diagnosis/demo/velocity"
-    before, after = (
-        read_csv(folder / name).set_index("sequence") for name in ("motion.csv", "seed0.csv")
-    )
-    assert len(before) == 2 and (before["custom_true"] < before["custom_shifted"]).all()
-    assert after["custom_true"].to_dict() == before["custom_true"].to_dict()
-    assert after["J"].is_monotonic_increasing and {*after["failure"]} <= {"network", "motion"}
-    assert (folder / f"seed0/{after.index[0]}.png").stat().st_size > 10_000
+    assert own["loss"] == pytest.approx(0.01 * own["custom"], rel=1e-3)
+    assert not {"flow", "trajectory", "smoothness"} & {*own.index}
 
 
 def test_its_tracks_are_read(project, monkeypatch):
@@ -68,16 +116,16 @@ def test_its_tracks_are_read(project, monkeypatch):
     assert names["start"].shape == names["positions"].shape[1:] and abs(names["moved"]).max() > 1
 
 
-def test_the_table_has_every_row_and_an_interval(project):
-    latex = (project / "results/demo_table.tex").read_text()
-    assert all(name in latex for name in (r"\toprule", "lrtl", "velocity", r"rank\_five"))
-    summary = (project / "results/demo_table.md").read_text()
-    assert re.search("J of velocity minus lrtl.*95 % interval", summary)
+def test_the_table_has_every_row_and_compiles(project, tmp_path):
+    table = project / "results/testbed_table.tex"
+    rows = r"tracks\_only", r"flow\_only", "shuffled", "velocity", r"rank\_five"
+    assert all(name in table.read_text() for name in rows)
+    assert compile_latex([table], tmp_path).exists()
 
 
 def test_another_value_trains_only_its_row(project):
     earlier = [*(project / "before").rglob("seed?/weights.safetensors")]
-    assert len(earlier) == 4
+    assert len(earlier) == 12
     for copy in earlier:
         weights = project / "results/runs" / copy.relative_to(project / "before")
         assert weights.stat().st_mtime_ns == copy.stat().st_mtime_ns
@@ -92,7 +140,7 @@ def test_another_value_trains_only_its_row(project):
 )
 def test_an_edit_of_the_loss_makes_only_its_rows_stale(project, old, new, stale):
     change(project / "my_loss.py", old, new)
-    plan = dry_run(project, "results/demo_table.csv")
+    plan = dry_run(project, "results/testbed_table.csv")
     change(project / "my_loss.py", new, old)
     assert {*re.findall(r"wildcards: .*experiment=(\w+)", plan.text)} == stale
     assert not {"flow", "tracks"} & plan.jobs.keys()

@@ -5,7 +5,13 @@ from pathlib import Path
 from . import reference, results
 
 ROOT = Path(__file__).parents[2]
-WITH_FIGURES = ("README.md", "docs/results.md", "docs/studies.md", "docs/reference/defaults.md")
+WITH_FIGURES = (
+    "README.md",
+    "docs/results.md",
+    "docs/research.md",
+    "docs/studies.md",
+    "docs/reference/defaults.md",
+)
 
 
 def pages() -> dict[str, str]:
