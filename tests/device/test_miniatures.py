@@ -35,6 +35,22 @@ FREEST_CARD, STEPS = "cuda:1", 3
 ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
 RUN, CURVE = "results/runs/davis/lrtl/seed0", "results/learning/davis/lrtl/seed0.csv"
 BACKBONE = ("gelu", "bfloat16")  # a kernel of the frozen DINO
+# Eight simulated CoTrackers would take half an hour of a core.
+QUICK_TRACKER = """
+import numpy as np
+import torch
+from lrtl.machine.device import device
+
+class Drift:
+    def __init__(self, source, config):
+        self.frames, self.size = 5, tuple(config.size)
+
+    def track(self, points, frame, first, last):
+        start = torch.as_tensor(np.float32(points), device=device())
+        steps = range(first - frame, last + 1 - frame)
+        positions = torch.stack([start + 0.1 * step for step in steps]).cpu().numpy()
+        return positions, np.isfinite(positions[:, 0])
+"""
 
 
 @pytest.fixture
@@ -138,11 +154,8 @@ def test_the_plain_command_keeps_eight_cards_busy_with_one_job_each(
     lay_out_miniature(checkout, comet, names)
     config = MINIATURE | {"sequences": ",".join(names), "preset": "paper"}
     config["flow"] = config["flow"] | {"updates": 1, "gaps": [-1, 1]}
-    config["tracks"] = config["tracks"] | {
-        "queries": "shared",
-        "coverage": 0.5,
-        "auxiliary": "none",
-    }
+    config["tracks"] = config["tracks"] | {"tracker": "own:Drift", "size": [32, 56]}
+    (checkout / "own.py").write_text(QUICK_TRACKER)
     config["samples"] = config["samples"] | {"quad_gaps": [1]}
     config["training"] = config["training"] | {"workers": 0}
     config["experiments"] = {"tiny": {"network": {"network": "unet", "width": 4}}}
@@ -155,7 +168,7 @@ def test_the_plain_command_keeps_eight_cards_busy_with_one_job_each(
     call = subprocess.run(command, cwd=checkout, env=simulated, capture_output=True, text=True)
     assert call.returncode == 0 and "Using 8 x Simulated GPU" in call.stderr, call.stderr
     spans = sorted(waves.read(notes), key=lambda span: span.start)
-    stages = ["flow", *["tracks"] * HAS_COTRACKER, "train"]
+    stages = ["flow", "tracks", "train"]
     assert sorted(span.subcommand for span in spans) == sorted(stages * len(cards))
     for wave in batched(spans, len(cards), strict=True):
         assert sorted(span.device for span in wave) == cards
