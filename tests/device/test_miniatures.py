@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 from contextlib import suppress
-from itertools import batched, pairwise
+from itertools import pairwise
 
 import pandas as pd
 import psutil
@@ -170,12 +170,13 @@ def test_the_plain_command_keeps_eight_cards_busy_with_one_job_each(
     spans = sorted(waves.read(notes), key=lambda span: span.start)
     stages = ["flow", "tracks", "train"]
     assert sorted(span.subcommand for span in spans) == sorted(stages * len(cards))
-    for wave in batched(spans, len(cards), strict=True):
+    for first in range(0, len(spans), len(cards)):
+        wave = spans[first : first + len(cards)]
         assert sorted(span.device for span in wave) == cards
         assert max(span.start for span in wave) < min(span.end for span in wave)
     for card in cards:
         own = [span for span in spans if span.device == card]
-        assert all(first.end < second.start for first, second in pairwise(own))
+        assert all(one.end < later.start for one, later in pairwise(own))
 
 
 def test_self_training_segments_a_folder_at_the_preset_gpu(project, simulated, comet):
