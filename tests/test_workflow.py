@@ -142,7 +142,8 @@ def test_a_network_is_trained_once_however_often_it_is_merged(checkout):
     assert run.stdout.count("lrtl components ") == 3  # and proposals, which choose the foreground
     assert run.stdout.count("lrtl merge ") == run.stdout.count("lrtl pictures ") == 3 * 2
     store = "--components results/components/davis/lrtl/seed1/dog.zarr"
-    assert run.stdout.count(store) == 3 * 3  # to merge, to draw and for shares
+    assert run.stdout.count(store) == 3 * 2  # to draw and for shares
+    assert run.stdout.count(store.replace("dog", "@scored")) == 3  # to merge
 
 
 @pytest.mark.long

@@ -56,8 +56,8 @@ def test_an_input_function_is_called_once_for_the_sequences_of_a_subfolder():
     rule = PerSequence(lambda _job: [], flow=flow, weights=lambda _: snakemake.io.local("weights"))
     for sequence, seed in (("a", "0"), ("b", "0"), ("@annotated/a", "0"), ("b", "1")):
         found = rule.inputs(Wildcards(sequence=sequence, seed=seed))
-        assert found == {"flow": [f"flow/{seed}/{sequence}.zarr"], "weights": ["weights"]}
-        assert found["weights"][0].flags
+        assert found == {"flow": [f"flow/{seed}/{sequence}.zarr"], "weights": "weights"}
+        assert found["weights"].flags
     assert len(calls) == 3
 
 

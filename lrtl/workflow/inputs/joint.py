@@ -20,6 +20,8 @@ from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.joint_jobs import STANDS_FOR
 from lrtl.workflow.rules import own_rules
 
+Files = str | list[str]
+
 ANY_SEQUENCE = "\0"  # stands for a sequence's name; no path has this character
 STAGE = re.compile("results/(components|masks|objects)/")
 # The subcommands of the rules that write or read a marker.
@@ -106,10 +108,7 @@ class PerSequence:
         found = self._paths(wildcards)
         if not (names := self.members(wildcards)):
             return found
-        return {
-            key: [one for path in paths for one in _of_members(path, names)]
-            for key, paths in found.items()
-        }
+        return {key: _of_members(paths, names) for key, paths in found.items()}
 
     def flags(self, wildcards: Any, input: Any) -> str:
         """Params: a flag for each input, and the sequences of a joint job."""
@@ -117,26 +116,30 @@ class PerSequence:
             return given(*self.named)(wildcards, input)
         return f"{to_flags(self._paths(wildcards))} {flag(EACH, ','.join(names))}"
 
-    def _find(self, **wildcards: str) -> dict[str, list[str]]:
+    def _find(self, **wildcards: str) -> dict[str, Files]:
         job = Wildcards(wildcards)
         found: dict[str, Any] = {
             key: one.format_map(job) if isinstance(one, str) else one(job)
             for key, one in self.named.items()
         }
-        return {key: [one] if isinstance(one, str) else one for key, one in found.items() if one}
+        return {key: paths for key, paths in found.items() if paths}
 
-    def _paths(self, wildcards: Any) -> dict[str, list[str]]:
+    def _paths(self, wildcards: Any) -> dict[str, Files]:
         part, sequence = split_part(wildcards.sequence)
 
-        def named(path: str) -> str:
+        def named(path: Any) -> Any:
+            if isinstance(path, list):
+                return [*map(named, path)]
             # `replace` would drop Snakemake's flags from the path of a bundled file.
             return path.replace(ANY_SEQUENCE, sequence) if ANY_SEQUENCE in path else path
 
         found = self._for_any(**dict(wildcards.items(), sequence=part + ANY_SEQUENCE))
-        return {key: [*map(named, paths)] for key, paths in found.items()}
+        return {key: named(paths) for key, paths in found.items()}
 
 
-def _of_members(path: str, names: list[str]) -> list[str]:
+def _of_members(path: Files, names: list[str]) -> list[str]:
+    if isinstance(path, list):
+        return [member for one in path for member in _of_members(one, names)]
     if not SET.search(path):
         return [path]
     paths = [for_sequence(path, name) for name in names]
