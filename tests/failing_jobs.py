@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 
 from lrtl.files.images import write_mask
+from lrtl.settings.joint import SET, for_sequence
 from tests.conftest import command_line
 
 KILLED = "#!/usr/bin/env bash\necho begun $1\nkill -KILL $$\n"  # in the place of `lrtl`
@@ -107,11 +108,14 @@ def lay_out_rest(folder: Path, targets: dict[str, str] = TARGETS) -> None:
     program = folder / "killed/bin/lrtl"
     program.write_text(KILLED)
     program.chmod(0o755)
-    plan = run_targets(folder, targets, "-n")
+    plan = run_targets(folder, targets, "-n", "-p")
     assert plan.returncode == 0, plan.stdout + plan.stderr
     lines = re.findall(r"^    output: (.*)$", plan.stdout, re.MULTILINE)
+    outputs = [name for line in lines for name in line.split(", ") if not SET.search(name)]
+    for out, names in re.findall(r"--out (\S+scored\S*) .*?--each=(\S+)", plan.stdout, re.S):
+        outputs += [for_sequence(out, name) for name in names.split(",")]
     now = time.time()
-    for path in (folder / name for line in lines for name in line.split(", ")):
+    for path in (folder / name for name in outputs):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.touch()
         os.utime(path, (now, now))

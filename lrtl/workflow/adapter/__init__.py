@@ -90,8 +90,9 @@ def group_of(workflow: Any, rule: str) -> Callable[[Any], str | None]:
     """Build a rule's `group` for benchmarks. A group adds up resources, so limits turn it off."""
 
     def of(wildcards: Any) -> str | None:
-        is_grouped = is_benchmark(wildcards.dataset) and not has_users_limits(workflow, rule)
-        return rule if is_grouped else None
+        on_cluster = workflow.resource_settings.nodes or not workflow.is_main_process
+        is_grouped = on_cluster and is_benchmark(wildcards.dataset)
+        return rule if is_grouped and not has_users_limits(workflow, rule) else None
 
     return of
 
