@@ -227,6 +227,8 @@ class Watch:
             text = f"SLURM-job '{number}' failed, SLURM status is: '{state}'. "
             if not _has_logged(submitted.job):
                 text += _describe_end(log)
+            if submitted.job.is_group():  # Snakemake drops the message of a group
+                logger.warning(text)
             self.executor.report_job_error(submitted, msg=text, aux_logs=[str(log)])
         if state == "COMPLETED" and not self.settings.keep_successful_logs:
             with suppress(OSError):
