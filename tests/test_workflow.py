@@ -97,8 +97,8 @@ def test_every_table_of_a_paper_resolves(checkout):
     assert {"tracks", "train", "merge", "score", "paper_table"} <= jobs(run.stdout)
     assert {"lrtl_paper", "gwm_paper", "ar_paper", "feasibility"} <= jobs(run.stdout)
     names = read_config()["paper_tables"]
-    own = {"merging", "conventions"}
-    own |= {"refining", "refining_dinov2", "additions"}
+    own = {"merging", "conventions", "transfer"}
+    own |= {"proposers", "refining", "refining_dinov2", "additions"}
     own |= {"segment", "segment_supervised", "control", "plain", "no_motion", "maskformer_table4"}
     own.add("maskformer_tracks")
     own |= {"self_training"}

@@ -24,8 +24,6 @@ EXPERIMENTS = (
     *("robust_flow_band", "robust_flow_best_pairs"),
     *("distilled", "distilled_then_lrtl", "taught_lrtl", "self_trained", "lrtl_distilled"),
     *("lrtl_excerpts", "lrtl_clips", "taught", "unet_dino", "dino_with_proposals"),
-    *("proposals_dis", "proposals_raft_small", "proposals_raft_refined", "proposals_raft_large"),
-    *("flow_first", "from_davis"),
 )
 REFERENCES = ("of", "start", "targets", "teachers", "refines")  # keys that name experiments
 STILL = "merge.still"  # the threshold of the static-scene check, which 0 disabled

@@ -13,7 +13,7 @@ from lrtl.files.whole import sha256_of
 from lrtl.settings.comparing import DEFAULTS
 from lrtl.settings.config import check
 from lrtl.settings.layers import ROOT, layered
-from lrtl.settings.resolve import AS_PAPER, merged_as_papers, resolve
+from lrtl.settings.resolve import merged_as_papers, resolve
 from tests.compat.defaults import describe_run
 from tests.compat.fixtures import (
     FOLDER_TARGET,
@@ -62,8 +62,6 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
         for dataset, rows in was["tables"].items():  # a new row would cost a finished project time
             assert config["tables"][dataset] == rows
         for run, settings in was["runs"].items():
-            if run.split()[1].removesuffix(AS_PAPER) in removed.EXPERIMENTS:
-                continue
             keys = differences(describe_run(config, *run.split()), settings)
             changed |= {(preset, key) for key in keys}
     precisions = product(["paper", "gpu"], ["flow.precision", "tracks.precision"])

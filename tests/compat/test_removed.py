@@ -37,16 +37,6 @@ def test_an_experiment_with_a_removed_loss_leaves_with_its_rows_and_dependants(l
     assert [said.count(f" {name} ") for name in ("mine", "cut", "distilled")] == [1, 1, 1]
 
 
-def test_a_row_of_a_removed_study_is_left_out_unless_the_config_defines_it(load, caplog):
-    config = load(
-        experiments={"from_davis": {"of": "lrtl", "trained_on": "davis"}},
-        tables={"fbms59": ["flow_first", "from_davis", "proposals_dis"]},
-    )
-    assert config["tables"]["fbms59"] == ["from_davis"]
-    (said,) = caplog.messages
-    assert "flow_first is left out" in said and "proposals_dis is left out" in said
-
-
 def test_a_removed_tracker_store_or_key_is_replaced(load, caplog):
     own = {"tracks": "far", "targets": "proposals", "consensus": [0, 1]}
     own["losses"] = {"target_weight": 1, "target_fade": 9}

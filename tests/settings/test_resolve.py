@@ -104,7 +104,6 @@ def test_ways_to_merge_are_those_that_their_rows_name(config, preset):
 
 def test_a_network_may_come_from_another_data_set(config):
     """Its components are of its own; what it was trained on is the other's."""
-    config["experiments"]["from_davis"] = {"of": "lrtl", "trained_on": "davis"}
     assert run_of(config, "segtrackv2", "from_davis") == ("davis", "lrtl")
     assert components_of(config, "segtrackv2", "from_davis") == "from_davis"
     config["experiments"]["by_dis"] = {"of": "proposals", "flow": "dis"}
