@@ -9,8 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from lrtl.datasets import davis
-from lrtl.datasets.layout import write_sequence
-from lrtl.files.images import encode_jpeg
+from lrtl.datasets.rendered import write_scene
 
 if TYPE_CHECKING:
     from lrtl.synthetic.render import Scene
@@ -29,11 +28,7 @@ def archive_of(sequence: str) -> None:
 
 def prepare(sequence: str, archive: None, out: Path) -> None:
     """Render one sequence into the common layout."""
-    video = scene(SEQUENCES.index(sequence))
-    names = [f"{t:05d}" for t in range(LENGTH)]
-    frames = ((name, encode_jpeg(video.frame(t))) for t, name in enumerate(names))
-    masks = ((name, video.mask(t)) for t, name in enumerate(names))
-    write_sequence(out, NAME, sequence, frames, masks, {"rendered": True})
+    write_scene(scene(SEQUENCES.index(sequence)), LENGTH, NAME, sequence, out)
 
 
 def scene(index: int) -> "Scene":
