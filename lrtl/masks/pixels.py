@@ -108,6 +108,12 @@ def disc(radius: int) -> np.ndarray:
     return cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (2 * radius + 1,) * 2)
 
 
+def close_square(image: np.ndarray, radius: int) -> np.ndarray:
+    """Fill the valleys of an image (h, w) uint8 that a square of a radius does not fit into."""
+    square = np.ones((2 * radius + 1,) * 2, np.uint8)
+    return cv2.morphologyEx(image, cv2.MORPH_CLOSE, square) if radius else image
+
+
 def close(mask: np.ndarray, radius: int) -> np.ndarray:
     """Close the narrow gaps of a mask (h, w) bool."""
     return cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_CLOSE, disc(radius)).view(bool)

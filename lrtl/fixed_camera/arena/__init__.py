@@ -5,7 +5,8 @@ An arena is a stretch of a fixed camera in which plain dark or pale animals are 
 1. `light` turns frames into logarithmic brightness, and cancels smooth changes of the light.
    `shake` aligns them, if the camera needs that, and `clocks` covers a timestamp.
 2. `fitting` estimates the empty scene from samples, and the contrast and size of the animals.
-   `kinds` adds animals and parts of another contrast, and `still` those that hardly or never move.
+   `bars` finds out whether a lid slices them. `kinds` adds animals and parts of another contrast or
+   size, and `still` those that hardly or never move.
 3. `evidence` measures the flaws of that model, by which `fixed_camera.choice` compares candidates.
 4. `model` thresholds each frame, and `kinds` adds its visitors. `masks` lets the scene follow slow
    changes.

@@ -8,6 +8,7 @@ import numpy as np
 from lrtl.fixed_camera.arena.blobs import Blob, find_blobs, usual_area
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast
 from lrtl.fixed_camera.arena.model import MIN_AREA, MIN_MARGIN, MIN_PART
+from lrtl.masks.pixels import close_square
 
 CLEARLY = 2  # factor by which a blob stands out more in one image than in the other
 
@@ -36,14 +37,19 @@ class Change(NamedTuple):
 
 
 def find_changes(
-    samples: np.ndarray, scene: np.ndarray, level: float, min_area: float = MIN_AREA
+    samples: np.ndarray, scene: np.ndarray, level: float, min_area: float = MIN_AREA, gap: int = 0
 ) -> list[Change]:
-    """List the blobs in which samples (n, h, w) exceed a contrast, apart from mere specks."""
+    """List the blobs in which samples (n, h, w) exceed a contrast, apart from mere specks.
+
+    `gap` is that of an `Arena`.
+    """
     found = [
         (n, blob, sign)
         for n, image in enumerate(samples)
         for sign in (DARK, PALE)
-        for blob in find_blobs(contrast(image, scene, sign) > int(level), min_area)
+        for blob in find_blobs(
+            close_square(contrast(image, scene, sign), gap) > int(level), min_area
+        )
     ]
     speck_area = MIN_PART * usual_area(blob for _, blob, _ in found)
     changes = []

@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.blobs import find_blobs
+from lrtl.fixed_camera.arena.light import median_of
 
 EDGE_BAND = 0.12  # of the height, at the top and at the bottom
 MIN_STROKE = 80  # grey levels between a digit and its ground
@@ -60,7 +61,7 @@ def find_clocks(greys: Sequence[np.ndarray]) -> list[Clock]:
     for top in (0, height - band):
         samples = np.stack([one[top : top + band] for one in greys])
         for rows, columns in _running_digits(samples):
-            line = _line_around(samples[0, rows], columns)
+            line = _line_around(median_of(samples[:, rows]), columns)  # which has no animal
             margin = MARGIN * (rows.stop - rows.start)
             clock = Clock(
                 top=(top + rows.start - margin) / height,
@@ -100,7 +101,7 @@ def _count_strokes(samples: np.ndarray) -> float:
 
 
 def _line_around(rows: np.ndarray, digits: slice) -> slice:
-    """Extend the columns of some digits over the text beside them, in rows (h, w) of a sample."""
+    """Extend the columns of some digits over the text beside them, in some rows (h, w)."""
     # A wall's edge along the line changes each column too, but all of them alike.
     steps = np.abs(np.gradient(rows.astype(np.float32), axis=1)).max(0)
     has_stroke = (np.ptp(rows, axis=0) > MIN_STROKE) & (steps > MIN_STROKE / 4)

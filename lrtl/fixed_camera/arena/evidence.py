@@ -11,9 +11,16 @@ import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs, total_area
-from lrtl.fixed_camera.arena.light import contrast, in_one_light, log_light, median_of
-from lrtl.fixed_camera.arena.model import FLOORS, MIN_AREA, MIN_CLEARANCE, MIN_PART, Arena
-from lrtl.masks.pixels import quantile, resize_by_halving
+from lrtl.fixed_camera.arena.light import PALE, contrast, in_one_light, log_light, median_of
+from lrtl.fixed_camera.arena.model import (
+    FLOORS,
+    MIN_AREA,
+    MIN_CLEARANCE,
+    MIN_DEPTH,
+    MIN_PART,
+    Arena,
+)
+from lrtl.masks.pixels import disc, quantile, resize_by_halving
 
 # Each flaw counts in a unit of its own. Raising a unit makes that flaw weigh less.
 UNSTEADINESS = 0.11  # see `unsteadiness`; rooms with people have several units
@@ -30,7 +37,7 @@ OUTLIERS = 1 / 12  # fraction of the samples that may show anything, such as a h
 LONE_QUANTILE = 0.8  # of the samples; lowering it overlooks longer visits of another hue
 MIN_STIRRED = 0.1  # of a moving body, which differs from the samples before and after
 SURROUND_WIDTH = 2.5  # in square roots of an animal's area; nothing so wide is an animal
-FEW_SAMPLES = 12  # for the slower measures
+FEW_SAMPLES = 12  # for the slower measures; an arena needs so many frames
 
 
 def measure_main_flaws(arena: Arena, samples: np.ndarray) -> Iterator[tuple[str, float]]:
@@ -121,6 +128,11 @@ def _open_outline(arena: Arena, samples: np.ndarray) -> float:
     is_alike = ~arena.would_show(FLOORS)[arena.scene]
     square = np.ones((round(SURROUND_WIDTH * kind.area**0.5) | 1,) * 2, np.uint8)
     surround = cv2.morphologyEx(is_alike.view(np.uint8), cv2.MORPH_OPEN, square)
+    # Nor is a rail or a grid a part of it, which is thinner than any body.
+    thick = cv2.morphologyEx(
+        is_alike.view(np.uint8), cv2.MORPH_OPEN, disc(round(MIN_DEPTH * kind.depth))
+    )
+    surround |= is_alike & (thick == 0)
     alike = total = 0.0
     for image in samples:
         for blob in arena.by_kind(image)[0]:
@@ -135,18 +147,29 @@ def _open_outline(arena: Arena, samples: np.ndarray) -> float:
 def _mottling(arena: Arena, samples: np.ndarray) -> float:
     """Measure the contrast of the other sign beside the animals, as a fraction of their area.
 
-    The floor beside an animal is bare or shaded. A spot of a camouflaged object has paler ones.
+    The floor beside an animal is bare or shaded. A spot of a camouflaged object has paler and
+    darker ones all round, while the shadow of a pale animal keeps to one side.
     """
     kind = arena.kinds[0]
-    opposite = area = 0
+    directions, area = [], 0
     for image in samples:
         own, *others = arena.by_kind(image)
         beside = arena.around(own) & ~draw(own, image.shape)
         beside &= ~arena.around([blob for some in others for blob in some])
-        values = contrast(image, arena.scene, -kind.sign)[beside]
-        opposite += int(np.count_nonzero(values > arena.outline_level(kind)))
+        beside &= contrast(image, arena.scene, -kind.sign) > arena.outline_level(kind)
+        directions.append(_away_from(own, beside))
         area += total_area(own)
-    return opposite / max(area, 1)
+    away = np.concatenate(directions)
+    shaded = abs(away.sum()) if kind.sign == PALE else 0
+    return (len(away) - shaded) / max(area, 1)
+
+
+def _away_from(blobs: list[Blob], pixels: np.ndarray) -> np.ndarray:
+    """List for some pixels (h, w) bool the direction from the nearest blob, as unit x + iy."""
+    outside = ~draw(blobs, pixels.shape)
+    distance = cv2.distanceTransform(outside.view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_3)
+    right, down = (cv2.Sobel(distance, -1, dx, 1 - dx)[pixels] for dx in (1, 0))
+    return np.exp(1j * np.arctan2(down, right))
 
 
 def _missed_area(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]) -> float:

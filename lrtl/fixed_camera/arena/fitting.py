@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 import cv2
 import numpy as np
 
+from lrtl.fixed_camera.arena.bars import gap_radius
 from lrtl.fixed_camera.arena.blobs import Blob, draw, total_area, usual_area
 from lrtl.fixed_camera.arena.changes import Change, find_changes, uncover
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, median_of
@@ -30,27 +31,37 @@ def fit_arenas(samples: np.ndarray) -> Iterator[Arena]:
     differences = [cv2.absdiff(one, median) for one in samples]
     usual = np.quantile([one[::8, ::8] for one in differences], NOISE_QUANTILE)
     noise = max(MIN_NOISE, NOISE_FACTOR * float(usual))
-    outline = max(noise, OUTLINE_LEVEL * _level(differences, noise))
-    changes = find_changes(samples, median, outline)
+    level = _level(differences, noise)
+    outline = max(noise, OUTLINE_LEVEL * level)
+    gap = max(
+        gap_radius([contrast(one, median, sign) > int(level) for one in samples])
+        for sign in (DARK, PALE)
+    )
+    changes = find_changes(samples, median, outline, gap=gap)
     if not changes:
         return
     likelier = _main_sign(changes, len(samples))
     # A change of the other sign is a place that an animal has left, unless it clearly is not.
     others = [one for one in changes if one.sign != likelier]
-    vacated = (one for one in others if not one.has_come(outline))
-    if arena := _fit_kind(samples, uncover(median, samples, vacated), likelier, noise):
+    # Bars blur that evidence, so behind them it must clearly be such a place.
+    vacated = (
+        one for one in others if (one.has_left(outline) if gap else not one.has_come(outline))
+    )
+    if arena := _fit_kind(samples, uncover(median, samples, vacated), likelier, noise, gap):
         yield arena
     # The changes of the likelier sign may be a cable, and the others the animal.
     if 2 * len({one.sample for one in others if one.has_come(outline)}) > len(samples):
         vacated = (one for one in changes if one.sign == likelier and one.has_left(outline))
-        if arena := _fit_kind(samples, uncover(median, samples, vacated), -likelier, noise):
+        if arena := _fit_kind(samples, uncover(median, samples, vacated), -likelier, noise, gap):
             yield arena
 
 
-def _fit_kind(samples: np.ndarray, scene: np.ndarray, sign: int, noise: float) -> Arena | None:
+def _fit_kind(
+    samples: np.ndarray, scene: np.ndarray, sign: int, noise: float, gap: int
+) -> Arena | None:
     """Measure the animals of a sign, if the samples show any."""
     level = _level([contrast(one, scene, sign) for one in samples], noise)
-    unsized = Arena(scene, (Kind(sign, level, area=0),), noise, unrest=np.zeros_like(scene))
+    unsized = Arena(scene, (Kind(sign, level, area=0),), noise, np.zeros_like(scene), gap=gap)
     by_sample = [unsized.animals(one) for one in samples]
     found = [(blob, image) for own, image in zip(by_sample, samples, strict=True) for blob in own]
     area = usual_area(blob for blob, _ in found)

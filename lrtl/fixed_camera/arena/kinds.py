@@ -13,13 +13,14 @@ from lrtl.fixed_camera.arena.model import (
     MIN_AREA,
     MIN_CONTRAST,
     MIN_MARGIN,
+    OUTLINE_LEVEL,
     Arena,
     Kind,
 )
+from lrtl.masks.pixels import close_square
 
-MAX_KINDS = 3
+MAX_KINDS = 4
 MIN_SIZE = 0.25  # of the first kind's area; lowering it takes bedding for animals
-MAX_SIZE = 8  # likewise; beside anything larger, the first kind is mere specks
 MIN_VISITOR = 20  # pixels; a single frame cannot tell anything smaller from noise
 MIN_SIGHTINGS = 3  # samples in which a further kind is seen
 MAX_UNSTEADINESS = 0.25  # see `unsteadiness`; raising it takes reflections for animals
@@ -38,36 +39,73 @@ def with_all_kinds(arena: Arena, samples: np.ndarray) -> Arena:
 def find_visitors(arena: Arena, image: np.ndarray, animals: list[Blob]) -> list[Blob]:
     """Find the bodies in an image that are of no kind, as they were too seldom in the samples."""
     kind = arena.kinds[0]
-    changed = cv2.absdiff(image, arena.scene) > int(arena.clear_level)
-    blobs = find_blobs(changed, max(MIN_VISITOR, MIN_SIZE * kind.area))
+    area = min(one.area for one in arena.kinds if not one.is_part)
+    changed = close_square(cv2.absdiff(image, arena.scene), arena.gap) > int(arena.clear_level)
+    blobs = find_blobs(changed, max(MIN_VISITOR, MIN_SIZE * area))
     known = draw(animals, image.shape)
     visitors = []
     for blob in (one for one in blobs if not one.values(known).any()):
         sign = PALE if blob.mean(image) > blob.mean(arena.scene) else DARK
         is_echo = sign in (DARK, kind.sign)  # it may be a shadow or a reflection
-        distance = round(MIN_DISTANCE * kind.area**0.5) if is_echo else MIN_MARGIN
+        distance = round(MIN_DISTANCE * area**0.5) if is_echo else MIN_MARGIN
         if blob.grown(distance, image.shape).values(known).any():
             continue
         in_image, in_scene = blob.prominence(image, arena.scene)
         change = Change(0, blob, sign, sign * in_image, -sign * in_scene)
-        if _is_body(arena, change, arena.clear_level):
+        if _is_body(arena, change, arena.clear_level, (area / kind.area) ** 0.5):
             visitors.append(blob)
     return visitors
 
 
 def _with_next_kind(arena: Arena, samples: np.ndarray) -> Arena | None:
-    """Add a kind that is sometimes on its own, or else one of the other sign that never is."""
+    """Add a kind that is sometimes on its own, or else one that never is."""
     level = max(MIN_CONTRAST, MIN_LEVEL * arena.noise)
-    first_sign = arena.kinds[0].sign
-    near = np.stack([near_animals(arena, arena.animals(one)) for one in samples])
-    min_area = max(MIN_AREA, MIN_SIZE * arena.kinds[0].area)
-    changes = find_changes(np.where(near, arena.scene, samples), arena.scene, level, min_area)
-    size = arena.scene.shape
-    lone = [one for one in changes if not one.blob.grown(1, size).values(near[one.sample]).any()]
-    for sign in (-first_sign, first_sign):
+    first = arena.kinds[0]
+    animals = [arena.animals(one) for one in samples]
+    min_area = max(MIN_AREA, MIN_SIZE * first.area)
+    lone = _lone_changes(arena, samples, animals, level, min_area)
+    for sign in (-first.sign, first.sign):
         if extended := _with_kind(arena, samples, lone, sign, level):
             return extended
-    return _with_companion(arena, samples, level, min_area) if len(arena.kinds) == 1 else None
+    for sign in (-first.sign, first.sign) if len(arena.kinds) == 1 else ():
+        if extended := _with_companion(arena, samples, animals, sign, level):
+            return extended
+    return _with_small_kind(arena, samples, animals)
+
+
+def _lone_changes(
+    arena: Arena, samples: np.ndarray, animals: list[list[Blob]], level: float, min_area: float
+) -> list[Change]:
+    """List the changes that lie beyond the reach of the shadows and limbs of some animals."""
+    near = np.stack([near_animals(arena, own) for own in animals])
+    bare = np.where(near, arena.scene, samples)
+    changes = find_changes(bare, arena.scene, level, min_area, arena.gap)
+    size = arena.scene.shape
+    return [one for one in changes if not one.blob.grown(1, size).values(near[one.sample]).any()]
+
+
+def _with_small_kind(arena: Arena, samples: np.ndarray, animals: list[list[Blob]]) -> Arena | None:
+    """Add animals that would be mere specks beside the first kind, as a mouse beside a person.
+
+    Only the noise limits their size. Unlike specks, they keep their area and move about.
+    """
+    size, max_area = arena.scene.shape, MIN_SIZE * arena.kinds[0].area
+    if max_area < MIN_VISITOR:
+        return None
+    large = [[blob for blob in own if blob.area >= max_area] for own in animals]
+    changes = _lone_changes(arena, samples, large, arena.clear_level, MIN_VISITOR)
+    known = [draw(own, size) for own in animals]
+    bodies = [one for one in changes if _is_body(arena, one, arena.clear_level, scale=0)]
+    for sign in (DARK, PALE):
+        sightings = [one for one in bodies if one.sign == sign]
+        missed = [one for one in sightings if not one.blob.values(known[one.sample]).any()]
+        seen = {one.sample for one in sightings}
+        if 2 * len(seen) < len(samples) or len(missed) < MIN_SIGHTINGS:
+            continue
+        found = [[one.blob for one in sightings if one.sample == sample] for sample in seen]
+        if unsteadiness(found, size) < MAX_UNSTEADINESS:
+            return arena._replace(kinds=(*arena.kinds, _describe(missed, samples, arena.scene)))
+    return None
 
 
 def _with_kind(
@@ -78,8 +116,6 @@ def _with_kind(
     if len({one.sample for one in sightings}) < MIN_SIGHTINGS:
         return None
     kind = _describe(sightings, samples, arena.scene)
-    if kind.area > MAX_SIZE * arena.kinds[0].area:
-        return None
     vacated = (one for one in changes if one.sign != sign and one.has_left(level))
     scene = uncover(arena.scene, samples, vacated)
     extended = arena._replace(scene=scene, kinds=(*arena.kinds, kind))
@@ -91,21 +127,26 @@ def _with_kind(
 
 
 def _with_companion(
-    arena: Arena, samples: np.ndarray, level: float, min_area: float
+    arena: Arena, samples: np.ndarray, animals: list[list[Blob]], sign: int, level: float
 ) -> Arena | None:
-    """Add a kind of the other sign that is usually beside the animals, and is not their shadow."""
-    sign = -arena.kinds[0].sign
+    """Add a kind of a sign that is usually beside the animals, and is not their shadow."""
+    first = arena.kinds[0]
     size = arena.scene.shape
     extreme = np.minimum if sign == DARK else np.maximum
-    changes = find_changes(extreme(samples, arena.scene), arena.scene, level, min_area)
+    beside = extreme(samples, arena.scene)
+    for image in beside if sign == first.sign else ():
+        bodies = draw(arena.animals(image, with_limbs=True), size)
+        image[bodies] = arena.scene[bodies]
+    min_area = max(MIN_AREA, MIN_SIZE * first.area)
+    outline = max(arena.noise, OUTLINE_LEVEL * level) if sign == first.sign else level
+    changes = find_changes(beside, arena.scene, outline, min_area, arena.gap)
     changes = [one for one in changes if _is_body(arena, one, level)]
     if 2 * len({one.sample for one in changes}) < len(samples):
         return None
-    animals = [arena.animals(one) for one in samples]
     hosts = [_touched(one.blob, animals[one.sample], size) for one in changes]
     pairs = [(one.blob, host) for one, host in zip(changes, hosts, strict=True) if host]
     is_part = len(pairs) >= MIN_ATTACHED * len(changes)
-    if sign == DARK and not (is_part and _lengthwise(pairs) > MIN_LENGTHWISE):
+    if sign in (DARK, first.sign) and not (is_part and _lengthwise(pairs) > MIN_LENGTHWISE):
         return None
     extended = _with_kind(arena, samples, changes, sign, level)
     if extended is None:
@@ -113,12 +154,12 @@ def _with_companion(
     return extended._replace(kinds=(*arena.kinds, extended.kinds[-1]._replace(is_part=is_part)))
 
 
-def _is_body(arena: Arena, change: Change, level: float) -> bool:
+def _is_body(arena: Arena, change: Change, level: float, scale: float = 1) -> bool:
     """Tell whether a change may be an animal. Where its like would not show, it is a reflection."""
     is_hidden = not arena.would_show(change.blob.mean(arena.scene))
     if is_hidden and change.sign == arena.kinds[0].sign:
         return False
-    return change.has_come(level) and arena.is_thick(change.blob)
+    return change.has_come(level) and arena.is_thick(change.blob, scale)
 
 
 def _touched(blob: Blob, animals: list[Blob], size: tuple[int, ...]) -> Blob | None:

@@ -11,6 +11,7 @@ import numpy as np
 
 from lrtl.activity.camera import to_frame
 from lrtl.fixed_camera.arena.blobs import Blob, draw
+from lrtl.fixed_camera.arena.changes import CLEARLY
 from lrtl.fixed_camera.arena.kinds import find_visitors
 from lrtl.fixed_camera.arena.model import Arena
 from lrtl.masks.pixels import disc
@@ -19,7 +20,6 @@ from lrtl.postprocess.window import Mask, Runner, Stretch, Window
 UPDATE_FRAMES = 25  # from one update of the scene to the next
 UPDATE_WEIGHT = 0.25  # of a frame in an update; raising it also absorbs animals that are missed
 EDGE_QUANTILE = 0.75  # of the edges along an outline, a part of which may lie on a wall
-GHOST_FACTOR = 2  # by which a ghost's outline is stronger in the scene than in the frame
 
 
 class ArenaMasks:
@@ -98,4 +98,4 @@ def _is_ghost(blob: Blob, image: np.ndarray, scene: np.ndarray) -> bool:
         edges = cv2.morphologyEx(picture[blob.box], cv2.MORPH_GRADIENT, disc(1))
         return float(np.quantile(edges[outline], EDGE_QUANTILE, method="nearest"))
 
-    return edge(scene) > GHOST_FACTOR * edge(image)
+    return edge(scene) > CLEARLY * edge(image)

@@ -11,7 +11,7 @@ from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs, total_area
 from lrtl.fixed_camera.arena.clocks import Clock, cover
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, is_halo, log_light, relight, to_grey
 from lrtl.fixed_camera.arena.shake import camera_motion
-from lrtl.masks.pixels import close
+from lrtl.masks.pixels import close, close_square
 
 OUTLINE_LEVEL = 0.6  # of a kind's level; raising it trims shadows, but breaks faint bodies
 CORE_LEVEL = 0.7  # of the contrast that a coat has with a floor; the core of a body exceeds it
@@ -62,6 +62,7 @@ class Arena(NamedTuple):
     stabiliser: Stabiliser | None = None  # if the camera shakes
     clocks: Sequence[Clock] = ()
     lookalikes: int = 0  # things in the scene that resemble the animals, but never move
+    gap: int = 0  # the radius that joins the pieces of an animal behind bars
 
     def view(self, frame: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
         """Give a frame (H, W, 3) uint8 the scene's size, viewpoint and lighting.
@@ -86,7 +87,7 @@ class Arena(NamedTuple):
         """List those animals for each kind."""
         found: list[list[Blob]] = []
         for kind in self.kinds:
-            values = contrast(image, self.scene, kind.sign)
+            values = close_square(contrast(image, self.scene, kind.sign), self.gap)
             for earlier in () if kind.is_part else found:
                 values[self.around(earlier)] = 0
             found.append(self._find(values, kind, with_limbs, is_first=not found))
@@ -113,7 +114,10 @@ class Arena(NamedTuple):
         return np.greater(OUTLINE_LEVEL * _level_on(floor, kind.sign, kind.coat), self.clear_level)
 
     def is_thick(self, blob: Blob, scale: float = 1.0) -> bool:
-        """Tell whether a blob is thick enough for a body, in an image of a scale."""
+        """Tell whether a blob is thick enough for a body, in an image of a scale.
+
+        At a scale of 0, a body may have any size.
+        """
         kind = self.kinds[0]
         depth = blob.depth() / kind.depth
         return depth >= MIN_DEPTH * scale and blob.area / kind.area <= MAX_SLENDERNESS * depth**2

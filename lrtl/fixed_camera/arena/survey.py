@@ -8,7 +8,7 @@ from functools import cached_property
 import numpy as np
 
 from lrtl.fixed_camera.arena.clocks import cover, find_clocks
-from lrtl.fixed_camera.arena.evidence import measure_flaws, measure_main_flaws
+from lrtl.fixed_camera.arena.evidence import FEW_SAMPLES, measure_flaws, measure_main_flaws
 from lrtl.fixed_camera.arena.fitting import fit_arenas, refit_scene
 from lrtl.fixed_camera.arena.kinds import with_all_kinds
 from lrtl.fixed_camera.arena.light import DARK, in_one_light, log_light, to_grey
@@ -20,7 +20,6 @@ from lrtl.media.spans import spread_over
 Read = Callable[[list[int]], Iterable[np.ndarray]]  # frames (H, W, 3) uint8, by rising indices
 
 SAMPLES = 48  # an animal may rest in all but a few of them
-MIN_SAMPLES = 12  # frames of an arena; so many also measure its animals
 MAX_AREA = 2 * 1080 * 1920  # pixels of an arena's model
 PICTURE_AREA = 360 * 640  # pixels at which the samples keep their colours
 MAX_SAMPLE_PIXELS = SAMPLES * 1080 * 1920  # bounds the memory; larger frames give fewer samples
@@ -68,7 +67,7 @@ def fit_candidates(
         read: yields them.
         max_body: the largest usual animal, as a fraction of the frame.
     """
-    if not max_body or len(numbers) < MIN_SAMPLES:
+    if not max_body or len(numbers) < FEW_SAMPLES:
         return
     area = min(math.prod(size), MAX_AREA)
     chosen = numbers[spread_over(len(numbers), min(SAMPLES, MAX_SAMPLE_PIXELS // area))]
@@ -84,7 +83,7 @@ def fit_candidates(
         greys = [aligned(*pair, stabiliser) for pair in zip(greys, pictures, strict=True)]
         pictures = [aligned(one, one, stabiliser) for one in pictures]
 
-    few = [greys[n] for n in spread_over(len(greys), MIN_SAMPLES)]
+    few = [greys[n] for n in spread_over(len(greys), FEW_SAMPLES)]
     rough = next(fit_arenas(in_one_light([log_light(one, one.shape) for one in few])), None)
     body = rough.kinds[0].area if rough else 0
     if body > max_body * area:

@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 
+from lrtl.objects.counting.bodies import COAT_TOLERANCE
 from lrtl.objects.counting.graph import MIRRORING, Graph
 
 ORIGINALS = 3  # nearest blobs that a blob is compared with. More match more often by chance.
@@ -38,7 +39,10 @@ def mirroring(blobs: Any) -> np.ndarray:
     contrasts = np.linalg.norm(blobs["shade"], axis=1).clip(1)
     hues = blobs["shade"] / contrasts[:, None]
     growths = blobs["area"][:, None] / blobs["area"]
-    may_mirror = (contrasts[:, None] < contrasts) & (hues @ hues.T > MIN_LIKENESS)
+    likeness = hues @ hues.T
+    may_mirror = (contrasts[:, None] < contrasts) & (likeness > MIN_LIKENESS)
+    # A mirror dims a coat. A colour that no dimming explains is the coat of another animal.
+    may_mirror &= contrasts[:, None] ** 2 * (1 - likeness**2) < COAT_TOLERANCE**2
     may_mirror &= (GROWTHS[0] < growths) & (growths < GROWTHS[1])
     if not may_mirror.any():
         return found

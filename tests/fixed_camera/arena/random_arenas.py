@@ -1,8 +1,9 @@
-"""Arenas with random floors, coats, visitors, lamps, clocks and cables.
+"""Arenas with random floors, coats, visitors, lamps, clocks, cables, bars and a large mover.
 
 python -m tests.fixed_camera.arena.random_arenas FIRST END
 
-prints the share of those seeds that are taken for arenas, with a row on every animal's body.
+prints the share of those seeds that are taken for arenas, with a row on every animal's body
+and no id besides.
 """
 
 import sys
@@ -19,6 +20,7 @@ from tests.fixed_camera.arena.helpers import Animal, film, floor, survey
 from tests.postprocess.helpers import linked
 
 SIZE = 150, 160
+ROOM = 160  # columns beside the arena, in which a person may stand
 FRAMES = 48
 PLACES = (38, 58), (120, 58)  # about which the residents circle
 LANE = 128  # the row of the visitor
@@ -35,27 +37,36 @@ def plain_coat(random, floors):
 
 
 def random_arena(seed):
-    """Return the frames, and for each animal its body in the frames that show it."""
+    """Return the frames, for each animal its body in those that show it, and all movers' number."""
     random = np.random.default_rng(seed)
     has_band, has_visitor, has_lamp, has_clock, has_cable = random.random(5) < 0.4
+    later = np.random.default_rng([seed, 1])
+    has_bars, has_person = (later.random(2) < 0.3).tolist()
+    size = (SIZE[0], SIZE[1] + ROOM * has_person)
     level = int(random.integers(70, 210))
-    ground, floors = floor(level, random.uniform(1, 4), SIZE, seed), [level]
+    ground, floors = floor(level, random.uniform(1, 4), size, seed), [level]
     if has_band:
         floors.append(round(level * (shade := random.uniform(0.5, 0.8))))
         ground[:, :30] *= shade
     turns = random.choice([-1, 1], 2) * random.uniform(5, 9, 2)
     residents = [
-        Animal(PLACES[n], plain_coat(random, floors), turn=turns[n])
+        Animal(PLACES[n], plain_coat(random, floors), later.uniform(8, 12), turn=turns[n])
         for n in range(random.integers(1, 3))
     ]
     visitor = Animal((0, LANE), plain_coat(random, floors), radius=0, turn=0)
     arrival, switch = random.integers(4, FRAMES - VISIT - 4, 2)
-    rows, columns = np.indices(SIZE)
+    rows, columns = np.indices(size)
     glow = 1 + 0.3 * np.exp(-(np.hypot(columns - 160, rows - 60) ** 2) / 4000)[..., None]
-    bodies = [{t: one.body(t / (FRAMES - 1), SIZE) for t in range(FRAMES)} for one in residents]
+    bodies = [{t: one.body(t / (FRAMES - 1), size) for t in range(FRAMES)} for one in residents]
     if has_visitor:
         walk = (visitor._replace(centre=(45 + 5 * step, LANE)) for step in range(VISIT))
-        bodies.append({arrival + step: one.body(0, SIZE) for step, one in enumerate(walk)})
+        bodies.append({arrival + step: one.body(0, size) for step, one in enumerate(walk)})
+
+    middle = SIZE[1] + ROOM / 2, SIZE[0] / 2
+    person = Animal(middle, plain_coat(later, floors), later.uniform(25, 48), 25, turn=turns[1])
+    pitch = later.integers(8, 14)
+    across = (rows, columns)[later.integers(2)] + later.integers(pitch)
+    bars, metal = across % pitch < later.integers(1, pitch // 4 + 1), later.integers(256)
 
     def over(frame, time):
         t = round(time * (FRAMES - 1))
@@ -64,6 +75,8 @@ def random_arena(seed):
         if has_cable:
             head = np.rint(residents[0].pose(time)[0]).astype(int).tolist()
             cv2.line(frame, head, (0, 100), (residents[0].colour,) * 3)
+        if has_bars:
+            frame[bars] = metal
         if has_lamp and switch <= t < switch + VISIT:
             frame *= glow
         if has_clock:
@@ -71,12 +84,13 @@ def random_arena(seed):
             stamp = cv2.putText(np.zeros((18, 60, 3), np.uint8), text, (4, 14), 0, 0.5, (255,) * 3)
             frame[:18, :60] = stamp
 
-    return film(residents, ground, FRAMES, over=over)[0], bodies
+    frames = film(residents + [person] * has_person, ground, FRAMES, over=over)[0]
+    return frames, bodies, len(bodies) + has_person
 
 
 def failure(seed):
     """Say what is wrong with the rows of a seed's arena, or return None."""
-    frames, bodies = random_arena(seed)
+    frames, bodies, movers = random_arena(seed)
     if stretch := survey(frames):
         masks = ArenaMasks().stream(stretch, range(FRAMES), frames, SERIAL)
         objects = linked([mask.soft > 0.5 for mask in masks], frames)
@@ -91,7 +105,8 @@ def failure(seed):
         found = [any(body[round(y), round(x)] for x, y in centres[t]) for t, body in own.items()]
         if np.mean(found) < MIN_FOUND:
             return f"animal {number} has a row in {sum(found)} of {len(found)} frames"
-    return None
+    ids = len(np.unique(objects)) - 1
+    return f"{movers} movers have {ids} ids" if ids > movers else None
 
 
 if __name__ == "__main__":

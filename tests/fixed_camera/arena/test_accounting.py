@@ -6,6 +6,7 @@ import pytest
 
 from lrtl.fixed_camera import choice
 from lrtl.fixed_camera.arena.blobs import find_blobs
+from lrtl.fixed_camera.arena.clocks import find_clocks
 from lrtl.fixed_camera.arena.masks import ArenaMasks
 from lrtl.machine.runner import SERIAL
 from tests.fixed_camera.arena.helpers import (
@@ -73,6 +74,42 @@ def test_the_shadow_of_a_pale_animal_is_no_part_of_it():
     assert worst_iou(segment(frames), film([rat])[1]) > GOOD
 
 
+@pytest.mark.parametrize("metal", [20, 170, 250])
+@pytest.mark.parametrize("axis", [0, 1])
+def test_an_animal_behind_bars_is_whole(metal, axis):
+    def lid(frame, _time):
+        frame[np.indices(SIZE)[axis] % 9 < 2] = metal
+
+    frames, truth = film([LONE._replace(length=14)], over=lid)
+    masks = segment(frames)
+    assert blob_counts(masks) == {1} and worst_iou(masks, truth) > GOOD
+
+
+def test_animals_that_keep_their_distance_are_not_joined_as_if_behind_bars():
+    frames, _ = film([LONE, LONE._replace(radius=49)])
+    assert blob_counts(segment(frames)) == {2}
+
+
+@pytest.mark.parametrize("colour", [30, 100, 250])
+def test_a_small_animal_is_found_beside_a_far_larger_mover(colour):
+    small, large = Animal((45, 75), colour, length=6), Animal((230, 75), length=42, radius=25)
+    frames, truth = film([small, large], floor(size=(150, 320)))
+    assert worst_iou(segment(frames)[..., :100], truth[..., :100]) > GOOD
+
+
+def test_a_faint_front_is_part_of_its_dark_animal():
+    rat = LONE._replace(length=20, colour=142)
+
+    def rear(frame, time):
+        place, heading = rat.pose(time)
+        rows, columns = np.indices(SIZE)
+        ahead = (columns - place[0]) * np.cos(heading) + (rows - place[1]) * np.sin(heading)
+        frame[rat.body(time) & (ahead < 0)] = 30
+
+    frames, truth = film([rat], floor(170, 1), over=rear)
+    assert worst_iou(segment(frames), truth) > 0.7  # the rear alone has 0.5
+
+
 def test_a_trail_is_no_tail():
     walker = LONE._replace(colour=60, turn=5)
     trail = np.zeros(SIZE, np.uint8)
@@ -120,6 +157,16 @@ def test_a_clock_beside_a_wall_covers_only_itself():
     ground[:10] = 20
     (box,) = survey(film([Animal((120, 90))], ground, over=stamp)[0]).record["covered"]
     assert box["x"][0] <= 4 and 40 < box["x"][1] < 80
+
+
+def test_an_animal_beside_a_clock_is_no_part_of_its_text():
+    greys = []
+    for t in range(48):
+        grey = np.full((180, 240), 130, np.uint8)
+        cv2.ellipse(grey, (68 + 3 * t, 12), (9, 4), 0, 0, 360, 20, cv2.FILLED)
+        greys.append(cv2.putText(grey, f"10:{10 + t}", (4, 16), 0, 0.5, 255))
+    (clock,) = find_clocks(greys)
+    assert clock.in_pixels(grey.shape)["x"][1] < 60
 
 
 def test_the_choice_is_recorded_with_the_flaws_of_each_candidate():
