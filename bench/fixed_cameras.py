@@ -36,7 +36,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.evaluate.metrics import difference_interval
 from lrtl.files.images import write_mask
 from lrtl.files.runs import FIXED_CAMERA, TEACHERS, read_settings
-from lrtl.proposer.proposals import NO_FOREGROUND
+from lrtl.postprocess.window import NO_FOREGROUND
 from lrtl.train.fixed_camera import train_fixed_camera
 from lrtl.train.footage import Footage
 from lrtl.train.runs import save_weights

@@ -52,7 +52,7 @@ if TYPE_CHECKING:
 
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
 
-STATE_FORMAT = 9  # of unfinished work; a call with another format starts the shot again
+STATE_FORMAT = 10  # of unfinished work; a call with another format starts the shot again
 FIRST_ESTIMATE = 24  # frames between two updates of the progress bar
 MIN_FIXED = 0.8  # fraction of a shot with a background model, from which its frames are reduced
 
@@ -110,7 +110,7 @@ class TrainingFree:
         if options.network:
             from lrtl.inference.applied import NetworkChain
 
-            chain = NetworkChain
+            chain = partial(NetworkChain, flow)
         self.segmenter = StreamingSegmenter(flow, merge, self.objects.gap, chain)
         has_networks = OUTLINES[merge.outlines].weights or TRACKING[merge.tracking].weights
         self.may_reduce = merge.fixed_camera == "detect" and not (

@@ -11,7 +11,7 @@ from lrtl.fixed_camera.arena.masks import ArenaMasks
 from lrtl.fixed_camera.background.masks import BackgroundSubtraction
 from lrtl.fixed_camera.choice import Candidates
 from lrtl.postprocess.step import Step
-from lrtl.postprocess.window import Mask, Proposer, Runner, Stretch, Window
+from lrtl.postprocess.window import Draw, Mask, Proposer, Runner, Stretch, Window
 from lrtl.settings.stages import MergeConfig
 
 
@@ -44,7 +44,7 @@ class FixedCamera(Step):
     needs_flow = False
 
     def __init__(
-        self, config: MergeConfig, propose: Proposer, boundaries: Step, count: int = 0
+        self, config: MergeConfig, propose: Proposer, boundaries: Draw, count: int = 0
     ) -> None:
         self.config = config
         self.count = count
@@ -98,7 +98,7 @@ class FixedCamera(Step):
 
     def _segment(self, stretch: Stretch, window: Window, runner: Runner) -> Iterator[Mask]:
         masks = self.methods[stretch.method].segment(stretch, window, runner)
-        return (mask._replace(interval=stretch.record) for mask in masks)
+        return (mask._replace(interval=stretch) for mask in masks)
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs."""

@@ -27,10 +27,18 @@ from lrtl.postprocess.chain import Chain, Masks
 from lrtl.postprocess.scene import CHECK_STRIDE, misses
 from lrtl.postprocess.step import apply_steps
 from lrtl.postprocess.temporal import carry, mix
-from lrtl.postprocess.window import SERIAL, Mask, Runner, Window, key_frames
+from lrtl.postprocess.window import (
+    NO_FOREGROUND,
+    SERIAL,
+    Mask,
+    Proposer,
+    Runner,
+    Window,
+    key_frames,
+)
 from lrtl.proposer.key_frames import agreement
-from lrtl.proposer.proposals import NO_FOREGROUND, FlowProposer
-from lrtl.settings.stages import MergeConfig
+from lrtl.proposer.proposals import FlowProposer
+from lrtl.settings.stages import FlowConfig, MergeConfig
 
 FULL_STRIDE = 16  # frames of which one is encoded in full, and guides the others
 KEY_STRIDE = 8  # frames from one key frame to the next, at most
@@ -64,9 +72,12 @@ class NetworkChain(Chain):
     reads_proposals = False
     max_frames, max_lookahead = 3 * FULL_STRIDE + 1, 1  # windows begin and end at key frames
 
-    def __init__(self, config: MergeConfig, propose: FlowProposer, keep_unrefined: bool) -> None:
+    def __init__(
+        self, flow: FlowConfig, config: MergeConfig, propose: Proposer, keep_unrefined: bool
+    ) -> None:
         super().__init__(config, propose, keep_unrefined)
-        self.proposer, self.fresh = propose, deepcopy(self.state())
+        self.proposer = FlowProposer(flow)
+        self.fresh = deepcopy({name: step.state() for name, step in self.steps.items()})
         self.last: tuple[np.ndarray, np.ndarray] | None = None  # a key frame and its probabilities
 
     def postprocess(self, window: Window, runner: Runner = SERIAL) -> Masks:
@@ -79,14 +90,14 @@ class NetworkChain(Chain):
         if isinstance(small, FixedCameraNetwork):
             small.decoder = runner.on_device(lambda f: self.network.soft(f, NO_FOREGROUND))
         if background and all(stands):  # the network for fixed cameras needs no foreground
-            self.steps["boundaries"].restore(deepcopy(self.fresh[0]))
+            self._forget("boundaries")
             later = [step for name, step in self.steps.items() if name != "boundaries"]
             masks = apply_steps(later, window, runner).masks
         elif is_video and (self.network.is_slow or background):
             soft = self._interpolate(window, self.network.soft, runner)
             masks = super().postprocess(replace(window, foreground=soft), runner).frames
         else:
-            self.restore(deepcopy(self.fresh))  # the steps miss these frames
+            self._forget(*self.steps)
             alone = runner.on_device(self.network.mask)
             found = runner.map("network", alone, window.frames[:count])
             masks = (Mask(one.astype(np.float32)) for one in found)
@@ -100,6 +111,11 @@ class NetworkChain(Chain):
             return mask._replace(fixed_camera=stands[t], is_photo=not is_video)
 
         return Masks(runner.map("proposals", finish, enumerate(masks)), None)
+
+    def _forget(self, *names: str) -> None:
+        """Reset the steps that miss the frames of a window."""
+        for name in names:
+            self.steps[name].restore(deepcopy(self.fresh[name]))
 
     def _interpolate(self, window: Window, network: Soft, runner: Runner) -> np.ndarray:
         """Compute the probabilities (F, h, w) of a window from those of its key frames."""

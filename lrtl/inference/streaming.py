@@ -4,12 +4,11 @@ The active frames get their optical flow as they arrive. They are collected into
 windows, which go through the bundled proposer and the post-processing chain. A long stretch of a
 fixed camera gets flow only in key frames, and the frames on either side of it are separate runs.
 Where key frames do not suffice, up to `MAX_SPAN` frames of such a stretch get flow after all.
-An arena gets neither flow nor a network, and a shot of arenas alone does not import torch.
+An arena needs no key frames, and a shot of arenas alone does not import torch.
 For `lrtl predict`, the chain takes its foreground from a trained network instead; see `applied`.
 """
 
-from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
 from itertools import islice, repeat
@@ -17,15 +16,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
-from lrtl.fixed_camera.arena.masks import ArenaMasks
 from lrtl.inference.survey import Survey
 from lrtl.machine.runner import Runner
 from lrtl.machine.system import release_memory
 from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.motion.points import NO_POINTS, POINTS, Points
-from lrtl.postprocess.chain import Chain
+from lrtl.postprocess.chain import Chain, Masks
 from lrtl.postprocess.step import NeedsFlow
-from lrtl.postprocess.window import WORKING_AREA, Mask, Stretch
+from lrtl.postprocess.window import NO_FOREGROUND, WORKING_AREA, Correction, Mask, Stretch, Window
 from lrtl.settings.stages import FlowConfig, MergeConfig
 
 if TYPE_CHECKING:
@@ -40,7 +38,6 @@ MIN_STEP = 32  # minimum number of frames output per window
 MAX_SPAN = 1000  # frames of the shot, idle ones included, after which a window ends early
 MIN_FLOWLESS_FRAMES = 100  # active frames of a stretch; in fewer, objects hide much of the scene
 MAX_FLOWLESS_WINDOW = 160  # frames; such windows do not overlap, so longer ones only take memory
-ARENA_WINDOW = 250  # frames that an interruption may cost; they are not held in memory
 
 
 class FrameResult(NamedTuple):
@@ -63,7 +60,7 @@ class Run(NamedTuple):
 
 
 class StreamingSegmenter:
-    """The bundled proposer and a post-processing chain, loaded when a shot first needs them.
+    """The bundled proposer and a post-processing chain, which load networks at their first use.
 
     Args:
         flow: the estimator. Its size is an area, which takes the aspect ratio of the frames.
@@ -84,10 +81,9 @@ class StreamingSegmenter:
                 f"merge.steady is {merge.steady}, but streaming looks {LOOKAHEAD} frames ahead; "
                 "lower it, or use the workflow"
             )
-        self.flow, self.merge, self.gap, self.build = flow, merge, gap, build
-        self.arenas = ArenaMasks()
+        self.flow, self.merge, self.gap = flow, merge, gap
+        self.chain = build(merge, self._propose_clip, keep_unrefined=True)
         self.run, self.done = Run(), 0  # the current run, and the active frames that are finished
-        self.has_chained = False  # whether the chain has seen frames of the current shot
 
     @cached_property
     def proposer(self) -> "FlowProposer":
@@ -96,15 +92,12 @@ class StreamingSegmenter:
 
         return FlowProposer(self.flow, self.gap)
 
-    @cached_property
-    def chain(self) -> Chain:
-        """The post-processing steps."""
-        return self.build(self.merge, self.proposer, keep_unrefined=True)
-
     def needs_networks(self, survey: Survey) -> bool:
-        """Tell whether any active frame of a shot goes through the chain."""
-        arenas = [*filter(self._is_arena, survey.stretches)]
-        return survey._replace(stretches=arenas).fixed_fraction < 1
+        """Tell whether any active frame of a shot needs the proposer."""
+        spared = [
+            one for one in survey.stretches if not (one.uses_motion or self.chain.needs_flow(one))
+        ]
+        return survey._replace(stretches=spared).fixed_fraction < 1
 
     def segment(
         self,
@@ -129,66 +122,23 @@ class StreamingSegmenter:
         if survey.length < 2 and self.chain.reads_proposals:
             raise ValueError("at least two frames are needed")
         self.run, self.done = (Run(*state["run"]), state["done"]) if state else (Run(), 0)
-        self.arenas, self.has_chained = ArenaMasks(), bool(state and state["chain"])
         if state:
-            self.arenas.restore(state["arenas"])
-        if state and self.has_chained:
             self.chain.restore(state["chain"])
         while self.done < len(survey.active):
             if self.done == self.run.end:
                 self.run = self._next_run(survey)
-            if arena := self._arena_at(survey):
-                yield self._arena_window(arena, survey, read, runner)
-                continue
-            self.has_chained = True
             other_bytes = min(frame_bytes, 3 * WORKING_AREA)  # as the background model sees it
             if self.run.has_flow:
-                other_bytes = 8 * POINTS * (self.proposer.gap + 1) + INPUT_BYTES
+                other_bytes = 8 * POINTS * (self.gap + 1) + INPUT_BYTES
             most = max(MIN_STEP + LOOKAHEAD, WINDOW_BYTES // (frame_bytes + other_bytes))
-            most = min(most, self.chain.max_frames if self.run.has_flow else MAX_FLOWLESS_WINDOW)
-            yield from self._windows(survey, read, most, runner)
+            if self.run.has_flow:
+                yield from self._with_flow(survey, read, min(most, self.chain.max_frames), runner)
+            else:
+                yield from self._without_flow(survey, read, min(most, MAX_FLOWLESS_WINDOW), runner)
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs, as lists, dicts, scalars and arrays."""
-        chain = self.chain.state() if self.has_chained else None
-        return {"run": self.run, "done": self.done, "chain": chain, "arenas": self.arenas.state()}
-
-    def _is_arena(self, stretch: Stretch) -> bool:
-        """Tell whether contrast alone segments a stretch. A tracking step needs flow there too."""
-        return stretch.method == "arena" and self.merge.tracking == "none"
-
-    def _arena_at(self, survey: Survey) -> Stretch | None:
-        """Find the arena that holds the next frame, if any."""
-        index = survey.active[self.done]
-        arenas = filter(self._is_arena, survey.stretches)
-        return next((one for one in arenas if one.first <= index < one.end), None)
-
-    def _arena_window(
-        self, arena: Stretch, survey: Survey, read: Read, runner: Runner
-    ) -> Iterator[FrameResult]:
-        """Segment the next frames of an arena."""
-        numbers = survey.active[self.done : self.run.end][:ARENA_WINDOW]
-        self.done += len(numbers)
-        waiting = deque[np.ndarray]()  # the frames whose masks are not out yet
-
-        def frames() -> Iterator[np.ndarray]:
-            for frame in read(numbers):
-                waiting.append(frame)
-                yield frame
-
-        masks = self.arenas.stream(arena, numbers.tolist(), frames(), runner)
-        is_refined = self.merge.refinement != "none"
-        return (
-            FrameResult(
-                index,
-                waiting.popleft(),
-                None,
-                mask,
-                NO_POINTS,
-                mask.soft > 0.5 if is_refined else None,
-            )
-            for index, mask in zip(numbers.tolist(), masks, strict=True)
-        )
+        return {"run": self.run, "done": self.done, "chain": self.chain.state()}
 
     def _next_run(self, survey: Survey) -> Run:
         """Find the next stretch that needs no flow, or else the frames up to it or a cut."""
@@ -204,11 +154,10 @@ class StreamingSegmenter:
         return Run(self.done, end, has_flow=end - self.done > 1)
 
     def _is_flowless(self, stretch: Stretch, frames: int) -> bool:
-        if self._is_arena(stretch):
-            return True
-        return frames >= MIN_FLOWLESS_FRAMES and not self.chain.needs_flow
+        is_long = frames >= MIN_FLOWLESS_FRAMES
+        return (is_long or not stretch.uses_motion) and not self.chain.needs_flow(stretch)
 
-    def _windows(
+    def _with_flow(
         self, survey: Survey, read: Read, most: int, runner: Runner
     ) -> Iterator[Iterator[FrameResult]]:
         """Segment the rest of the current run in windows of at most `most` frames and a context."""
@@ -216,8 +165,7 @@ class StreamingSegmenter:
 
         run = self.run
         numbers, start = survey.active[run.first : run.end], self.done - run.first
-        overlap = self.chain.config.steady, min(LOOKAHEAD, self.chain.max_lookahead)
-        context, lookahead = overlap if run.has_flow else (0, 0)
+        context, lookahead = self.chain.config.steady, min(LOOKAHEAD, self.chain.max_lookahead)
         proposals = self._propose(numbers, read, max(start - context, 0), runner)
         held = [*islice(proposals, min(start, context))]
         while start < len(numbers):
@@ -228,39 +176,77 @@ class StreamingSegmenter:
                 as_window(held[:before], held[before:], start, end - done, runner, proposes),
                 numbers=numbers[start - before : end].tolist(),
                 stretches=survey.stretches,
-                propose_at=None if run.has_flow else partial(self.proposer.at, runner),
             )
-            try:
-                masks = self.chain.postprocess(window, runner)
-            except NeedsFlow:
-                self.run = Run(self.done, min(run.end, self.done + MAX_SPAN))
-                return
-            unrefined = (m > 0.5 for m in masks.unrefined) if masks.unrefined else repeat(None)
-            indices = numbers[start:done].tolist()
-            results = zip(indices, held[before:], masks.frames, unrefined, strict=False)
+            masks = _with_unrefined(self.chain.postprocess(window, runner))
+            results = zip(numbers[start:done].tolist(), held[before:], masks, strict=False)
             self.done = run.first + done
             yield (
-                FrameResult(index, one.frame, one.flows, mask, one.points, other)
-                for index, one, mask, other in results
+                FrameResult(index, one.frame, one.flows, mask, one.points, unrefined)
+                for index, one, (mask, unrefined) in results
             )
-            del window, masks, unrefined, results  # frees the frames before more are read
+            del window, masks, results  # frees the frames before more are read
             del held[: before + done - start - min(done, context)]
             release_memory()
             start = done
+
+    def _without_flow(
+        self, survey: Survey, read: Read, most: int, runner: Runner
+    ) -> Iterator[Iterator[FrameResult]]:
+        """Do the same for a run without flow, until the chain asks for flow."""
+        run = self.run
+        numbers, start = survey.active[run.first : run.end], self.done - run.first
+        frames = read(numbers[start:])
+        while start < len(numbers):
+            end, _ = window_end(numbers, start, most, lookahead=0)
+            indices = numbers[start:end].tolist()
+            window = Window(
+                frames=[*islice(frames, len(indices))],
+                foreground=np.stack([NO_FOREGROUND] * len(indices)),
+                forward=[],
+                backward=[],
+                start=start,
+                numbers=indices,
+                stretches=survey.stretches,
+                propose_at=partial(self._propose_at, runner),
+            )
+            try:
+                masks = _with_unrefined(self.chain.postprocess(window, runner))
+            except NeedsFlow:
+                self.run = Run(self.done, min(run.end, self.done + MAX_SPAN))
+                return
+            self.done = run.first + end
+            yield (
+                FrameResult(index, frame, None, mask, NO_POINTS, unrefined)
+                for index, frame, (mask, unrefined) in zip(
+                    indices, window.frames, masks, strict=False
+                )
+            )
+            del window, masks
+            release_memory()
+            start = end
 
     def _propose(
         self, numbers: np.ndarray, read: Read, first: int, runner: Runner
     ) -> Iterator["Proposal"]:
         """Yield the proposals of a run from its frame `first` on, as if it were read whole."""
         from lrtl.proposer.inference import REACH
-        from lrtl.proposer.proposals import NO_FOREGROUND, Proposal
 
-        if not self.run.has_flow:
-            for frame in read(numbers[first:]):
-                yield Proposal(frame, None, lambda: NO_FOREGROUND, NO_POINTS)
-            return
-        lead = min(first, max(self.proposer.gap, REACH))  # frames whose flow `first` needs
+        lead = min(first, max(self.gap, REACH))  # frames whose flow `first` needs
         yield from self.proposer.stream(read(numbers[first - lead :]), runner, skip=lead)
+
+    def _propose_clip(
+        self, frames: Sequence[np.ndarray], runner: Runner, correct: Correction | None
+    ) -> Window:
+        return self.proposer(frames, runner, correct)
+
+    def _propose_at(self, runner: Runner, frames: Sequence[np.ndarray], t: int) -> np.ndarray:
+        return self.proposer.at(runner, frames, t)
+
+
+def _with_unrefined(masks: Masks) -> Iterator[tuple[Mask, np.ndarray | None]]:
+    """Pair each mask of a window with its unrefined one (H, W) bool, if there is any."""
+    unrefined = (soft > 0.5 for soft in masks.unrefined) if masks.unrefined else repeat(None)
+    return zip(masks.frames, unrefined, strict=False)
 
 
 def window_end(numbers: np.ndarray, start: int, most: int, lookahead: int) -> tuple[int, int]:

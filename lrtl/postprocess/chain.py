@@ -7,16 +7,17 @@ lrtl/settings/steps.py lists the steps. Two drivers pass successive windows of a
 import sys
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import tee
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from lrtl.postprocess.scene import match_colours
-from lrtl.postprocess.step import Step, apply_steps
-from lrtl.postprocess.window import SERIAL, Mask, Proposer, Runner, Window
+from lrtl.postprocess.step import apply_steps
+from lrtl.postprocess.steps import Steps
+from lrtl.postprocess.window import SERIAL, Mask, Proposer, Runner, Stretch, Window
 from lrtl.settings.methods import OUTLINES
 from lrtl.settings.stages import MergeConfig
-from lrtl.settings.steps import STEPS, Stage, enabled_steps
 
 
 class Masks(NamedTuple):
@@ -27,21 +28,8 @@ class Masks(NamedTuple):
     """Soft masks without the refinement and tracking steps, if the chain was asked to keep them."""
 
 
-def build_steps(
-    config: MergeConfig, propose: Proposer, *stages: Stage, count: int = 0
-) -> dict[str, Step]:
-    """Build the enabled steps of some stages, by name."""
-    steps: dict[str, Step] = {}
-    for name, method in enabled_steps(config).items():
-        if STEPS[name].stage in stages:
-            parts: dict[str, Any] = {"config": config, "propose": propose, "count": count}
-            parts |= {"inside": _of(steps, "inside"), **steps}
-            steps[name] = method(*(parts[part] for part in STEPS[name].takes))
-    return steps
-
-
 class Chain:
-    """The post-processing steps that a `MergeConfig` selects, with their networks loaded.
+    """The post-processing steps that a `MergeConfig` selects.
 
     Args:
         config: the settings, with the paths of any pretrained weights.
@@ -58,31 +46,33 @@ class Chain:
     def __init__(
         self, config: MergeConfig, propose: Proposer, keep_unrefined: bool = False, count: int = 0
     ) -> None:
-        self.config, self.unrefined_steps = config, dict[str, Step]()
-        self.steps = build_steps(config, propose, "inside", "motion", "draw", "masks", count=count)
+        self.config = config
+        self.steps = Steps(config, propose, count)
+        self.unrefined_steps: Steps | None = None
         if keep_unrefined and config.refinement != "none":
             # Running a pretrained network twice would double the cost, for a by-product.
             outlines = "appearance" if OUTLINES[config.outlines].weights else config.outlines
             plain = replace(config, refinement="none", outlines=outlines, tracking="none")
-            self.unrefined_steps = build_steps(plain, propose, "draw", "masks")
+            self.unrefined_steps = Steps(plain, propose)
 
-    @property
-    def needs_flow(self) -> bool:
-        """Whether the settings need the flow of every frame, even where the camera stands."""
-        return "background" not in self.steps or any(s.needs_flow for s in self.steps.values())
+    def needs_flow(self, stretch: Stretch) -> bool:
+        """Tell whether the settings need the flow of every frame in a fixed camera's stretch."""
+        names = self.steps if stretch.uses_motion else self._without_probabilities()
+        return "background" not in self.steps or any(map(self.steps.needs_flow, names))
 
     def postprocess(self, window: Window, runner: Runner = SERIAL) -> Masks:
         """Apply the steps to a window; see `Step` for the order of calls."""
+        if window.propose_at:
+            return self._without_flow(window, runner)
         steps = self.steps
-        if window.propose_at:  # the background model draws the masks
-            return Masks(iter(apply_steps(_of(steps, "masks"), window, runner).masks), None)
         given = window.foreground[window.context :]
-        early = _of(steps, "motion") if "field_of_view" in steps else _of(steps, "inside", "motion")
+        early = steps.of("motion") if "field_of_view" in steps else steps.of("inside", "motion")
         window = apply_steps(early, window, runner).crop(window.context, len(window))
         window, unrefined = replace(window, from_motion=window.foreground), None
-        if plain := self.unrefined_steps.values():
-            unrefined = (m.soft for m in apply_steps(plain, window, runner).masks)
-        drawn = apply_steps(_of(steps, "draw", "masks"), window, runner)
+        if self.unrefined_steps:
+            plain = apply_steps(self.unrefined_steps.of("draw", "masks"), window, runner)
+            unrefined = (mask.soft for mask in plain.masks)
+        drawn = apply_steps(steps.of("draw", "masks"), window, runner)
         if "refinement" in steps:  # a repair by appearance is no reason for doubt
             given = drawn.foreground
         has_steps = self.config.steady > 0  # else the flow store may lack a gap of 1
@@ -92,24 +82,26 @@ class Chain:
         )
         return Masks(masks, unrefined)
 
-    def state(self) -> list[Any]:
+    def _without_flow(self, window: Window, runner: Runner) -> Masks:
+        """Let the method of a fixed camera draw the masks, which nothing then refines."""
+        steps = [self.steps[name] for name in self._without_probabilities()]
+        masks = iter(apply_steps(steps, window, runner).masks)
+        if not self.unrefined_steps:
+            return Masks(masks, None)
+        masks, same = tee(masks)
+        return Masks(masks, (mask.soft for mask in same))
+
+    def _without_probabilities(self) -> list[str]:
+        """Name the steps that work on masks alone. The second look enlarges probabilities."""
+        return [name for name in self.steps.names("masks") if name != "second_look"]
+
+    def state(self) -> dict[str, Any]:
         """Return what the steps carry to the next window, as lists, dicts, scalars and arrays."""
-        return [step.state() if step else {} for step in self._stored_order()]
+        unrefined = self.unrefined_steps.state() if self.unrefined_steps else {}
+        return {"steps": self.steps.state(), "unrefined": unrefined}
 
-    def restore(self, state: list[Any]) -> None:
+    def restore(self, state: dict[str, Any]) -> None:
         """Continue from a result of `state`."""
-        for step, own in zip(self._stored_order(), state, strict=True):
-            if step:
-                step.restore(own)
-
-    def _stored_order(self) -> list[Step | None]:
-        """List the steps with a state as recordings store them. None is a disabled background."""
-        own, plain, steps = dict(self.steps), dict(self.unrefined_steps), []
-        for some in filter(None, (own, plain)):
-            steps += [some.pop("boundaries"), some.pop("background", None)]
-        steps += [*plain.values(), *_of(own, "draw", "masks"), *_of(own, "inside", "motion")]
-        return [step for step in steps if step is None or step.state() is not None]
-
-
-def _of(steps: dict[str, Step], *stages: Stage) -> list[Step]:
-    return [step for name, step in steps.items() if STEPS[name].stage in stages]
+        self.steps.restore(state["steps"])
+        if self.unrefined_steps:
+            self.unrefined_steps.restore(state["unrefined"])

@@ -21,7 +21,7 @@ class CleanMasks(Step):
         """Replace the window's masks."""
 
         def cleaned(mask: Mask) -> Mask:
-            return mask if mask.arena else mask._replace(soft=clean(mask.soft))
+            return mask._replace(soft=clean(mask.soft))
 
         return replace(window, masks=map(runner.timed("outlines", cleaned), window.masks))
 

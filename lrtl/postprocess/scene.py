@@ -15,15 +15,7 @@ SCENE_FILE = "scene.json"  # beside the workflow's masks
 TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as the bytes of a PNG
 BY_NETWORK = "by_network"  # a key of a summary, if a trained network gave the foreground
 # These are fields of `Mask`.
-FINDINGS = (
-    "fixed_camera",
-    "arena",
-    "masked_view",
-    "fell_back",
-    "only_specks",
-    "missed",
-    "new_scene",
-)
+FINDINGS = ("fixed_camera", "masked_view", "fell_back", "only_specks", "missed", "new_scene")
 MEASURES = ("agreement", "continuity", "matched", "retained", "unmoved", "overlooked")
 CLEAR_MOTION = 0.01  # fraction of a frame from which its motion mask counts towards `retained`
 MAX_FRAGMENT = 0.05  # a piece below this fraction of a moving region does not count as retained
@@ -53,12 +45,16 @@ class Scene:
 
     def add(self, mask: Mask) -> None:
         """Add the next frame."""
-        for finding in (name for name in FINDINGS if getattr(mask, name)):
+        findings = [name for name in FINDINGS if getattr(mask, name)]
+        if interval := mask.interval:
+            if interval.record and interval.record not in self.intervals[-1:]:
+                self.intervals.append(interval.record)
+            if interval.arena:
+                findings.append("arena")
+                self.lookalikes = max(self.lookalikes, interval.arena.lookalikes)
+        for finding in findings:
             self.spans[finding] = spans([self.count], self.spans.get(finding, ()))
         self.count += 1
-        self.lookalikes = max(self.lookalikes, mask.lookalikes)
-        if mask.interval and mask.interval not in self.intervals[-1:]:
-            self.intervals.append(mask.interval)
         if mask.unmoved is not None:
             self.overlaps["unmoved"] += round(100 * mask.unmoved), 100
         if mask.missed is not None:
@@ -84,8 +80,8 @@ class Scene:
         IoU of each mask with the next. `matched` is the fraction of the foreground that passes
         `match_colours`. `retained` is the fraction of the earlier masks that the final ones cover.
         `unmoved` and `overlooked` are the means of `Mask.unmoved` and `Mask.missed`.
-        Each is left out if there is no foreground to compare. `lookalikes` is that of `Mask`, and
-        `intervals` lists the values of `Mask.interval`.
+        Each is left out if there is no foreground to compare. `arena` has the spans of arenas,
+        `lookalikes` is that of `Arena`, and `intervals` lists the `Stretch.record` of each.
         """
         found: dict[str, Any] = {finding: own for finding, own in self.spans.items() if own}
         found |= {"lookalikes": self.lookalikes} if self.lookalikes else {}

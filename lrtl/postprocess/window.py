@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from lrtl.fixed_camera.arena.model import Arena
 
 WORKING_AREA = 360 * 640  # pixels to which larger frames are reduced for a background model
+NO_FOREGROUND = np.zeros((1, 1), np.float32)  # the probabilities of a frame that has none
 
 Pair = Sequence[np.ndarray]  # two consecutive frames (h, w, 3) uint8, at a reduced size
 # Computes the proposer's probabilities (h, w) for the frame at an index, from any thread.
@@ -21,6 +22,7 @@ ProposeAt = Callable[[Sequence[np.ndarray], int], np.ndarray]
 # given corrects each flow (2, h, w) first.
 Correction = Callable[[np.ndarray], np.ndarray]
 Proposer = Callable[[Sequence[np.ndarray], Runner, Correction | None], "Window"]
+Draw = Callable[["Window", Runner], "Window"]  # gives a window masks from its probabilities
 
 
 class Stretch(NamedTuple):
@@ -33,6 +35,11 @@ class Stretch(NamedTuple):
     method: Literal["arena", "background", "network"] = "background"  # see `Candidates.choose`
     arena: Arena | None = None  # the model of the first of these
     record: dict[str, Any] | None = None  # of that choice, as JSON
+
+    @property
+    def uses_motion(self) -> bool:
+        """Whether its method needs the proposer's probabilities, at least in key frames."""
+        return self.method != "arena"
 
 
 class Mask(NamedTuple):
@@ -62,12 +69,8 @@ class Mask(NamedTuple):
     """Whether a network for fixed cameras was trained only on a few other scenes."""
     is_photo: bool = False
     """Whether the frame is unrelated to its neighbours, so that its objects are its regions."""
-    arena: bool = False
-    """Whether the objects were found by their contrast. Their masks need no further step."""
-    lookalikes: int = 0
-    """The things in such an arena that resemble its animals, but never move."""
-    interval: dict[str, Any] | None = None
-    """The `Stretch.record` of the frame, if the camera stands."""
+    interval: Stretch | None = None
+    """The stretch whose method made the mask, if the camera stands."""
 
 
 @dataclass(frozen=True)

@@ -17,7 +17,7 @@ from lrtl.files.on_demand import OnDemand
 from lrtl.models.inputs import input_size
 from lrtl.motion.neighbours import MAX_REPEATS, MIN_MOTION, FlowStep, summarise_step
 from lrtl.motion.points import Points, track_back
-from lrtl.postprocess.window import Correction, Runner, Window
+from lrtl.postprocess.window import NO_FOREGROUND, Correction, Runner, Window
 from lrtl.proposer.inference import (
     REACH,
     Side,
@@ -32,14 +32,13 @@ from lrtl.settings.stages import FlowConfig, NetworkConfig
 FLOW_MULTIPLE = 8  # pixels, of the sides of the flow
 MIN_FLOW_SIDE = 16  # pixels
 QUICK_FLOW = FlowConfig("dis_fast", (160, 288), (-1, 1), 1, "float32")  # needs no weights
-NO_FOREGROUND = np.zeros((1, 1), np.float32)
 
 
 class Proposal(NamedTuple):
     """A frame before post-processing."""
 
     frame: np.ndarray
-    flows: np.ndarray | None  # (2, 2, h, w) to the next frame and from the previous one
+    flows: np.ndarray  # (2, 2, h, w) to the next frame and from the previous one
     propose: Callable[[], np.ndarray]  # runs the proposer once, for its probabilities (h, w)
     points: Points
 
@@ -198,8 +197,8 @@ def as_window(
     Unless it `proposes`, its foreground is empty.
     """
     both = [*before, *held]
-    forward = [one.flows[0] for one in both[:-1] if one.flows is not None]
-    backward = [-one.flows[1] for one in both[1:] if one.flows is not None]
+    forward = [one.flows[0] for one in both[:-1]]
+    backward = [-one.flows[1] for one in both[1:]]
     soft = (one.propose() if proposes else NO_FOREGROUND for one in both)
     if forward and proposes:
         first = start - len(before)

@@ -1,6 +1,6 @@
 """The post-processing steps by name, in the order in which they run.
 
-A step's code is imported only if the settings enable it; see lrtl/postprocess/chain.py.
+A step's code is imported only if the settings enable it; see lrtl/postprocess/steps.py.
 """
 
 from collections.abc import Callable, Mapping
@@ -25,7 +25,8 @@ class Entry(NamedTuple):
     when: Callable[[Any], Any]
     """Maps a `MergeConfig` to whether the step runs, or to a key of that table."""
     takes: tuple[str, ...] = ("config",)
-    """Its arguments, among `config`, `propose`, `count`, `inside` and the earlier steps."""
+    """Its arguments, among `config`, `propose`, `count`, `inside` and the earlier steps. `draw`
+    calls the boundary step, which is built only then."""
 
 
 def looks_again(config: Any) -> bool:
@@ -58,7 +59,7 @@ STEPS = {
         "masks",
         "lrtl.fixed_camera.step:FixedCamera",
         lambda c: c.fixed_camera == "detect",
-        takes=("config", "propose", "boundaries", "count"),
+        takes=("config", "propose", "draw", "count"),
     ),
     "second_look": Entry(
         "masks",

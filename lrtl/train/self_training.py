@@ -36,7 +36,7 @@ from lrtl.models.feature_encoder import FeatureEncoder
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import network_input, training_frame
 from lrtl.models.interface import Batch, Forward
-from lrtl.proposer.proposals import NO_FOREGROUND
+from lrtl.postprocess.window import NO_FOREGROUND
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.fixed_camera import train_fixed_camera
 from lrtl.train.footage import open_corrections, open_footage

@@ -15,8 +15,8 @@ from lrtl.files.runs import CONFIG, FIXED_CAMERA
 from lrtl.fixed_camera.network.masks import _moving
 from lrtl.fixed_camera.stretches import find_stretches
 from lrtl.models.fixed_camera_net import load_fixed_camera_net
-from lrtl.postprocess.chain import build_steps
 from lrtl.postprocess.doubts import doubts_of_network
+from lrtl.postprocess.steps import Steps
 from lrtl.postprocess.window import SERIAL, WORKING_AREA, Mask, Window
 from lrtl.train.fixed_camera import train_fixed_camera
 from lrtl.train.fixed_camera_examples import MIN_AREA, Part, choose_by_scene, collect_examples
@@ -74,7 +74,7 @@ def applied(weights, frames, decoded, length=None, resumes=False, field=None):
     for t in range(0, len(frames), length):
         if resumes or not step:
             state = step and decode(encode(step.state()))
-            step = build_steps(config, no_motion, "draw", "masks")["background"]
+            step = Steps(config, no_motion)["background"]
             step.restore(state or step.state())
         masks = map(Mask, decoded[t : t + length].astype(np.float32))
         found += step(replace(whole.crop(t, t + length), masks=masks), SERIAL).masks

@@ -132,7 +132,7 @@ def _open_outline(arena: Arena, samples: np.ndarray) -> float:
     thick = cv2.morphologyEx(
         is_alike.view(np.uint8), cv2.MORPH_OPEN, disc(round(MIN_DEPTH * kind.depth))
     )
-    surround |= is_alike & (thick == 0)
+    surround[is_alike & (thick == 0)] = 1
     alike = total = 0.0
     for image in samples:
         for blob in arena.by_kind(image)[0]:

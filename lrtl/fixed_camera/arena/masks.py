@@ -1,7 +1,7 @@
 """Segment the frames of an arena in order, while its empty scene follows slow changes."""
 
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from functools import partial
 from itertools import groupby
 from typing import Any
@@ -35,27 +35,21 @@ class ArenaMasks:
         self.period = -1  # of its last update, in `UPDATE_FRAMES` since then
 
     def segment(self, stretch: Stretch, window: Window, runner: Runner) -> Iterator[Mask]:
-        """Give the masks of a window within an arena."""
+        """Yield the masks of a window within an arena."""
         assert window.numbers
         deque(window.masks, 0)  # the boundary step needs every frame
-        return self.stream(stretch, window.numbers, window.frames, runner)
-
-    def stream(
-        self, stretch: Stretch, numbers: Iterable[int], frames: Iterable[np.ndarray], runner: Runner
-    ) -> Iterator[Mask]:
-        """Yield the masks of the next frames (H, W, 3) uint8 of an arena, given their indices."""
         arena = stretch.arena
         assert arena is not None
         if self.scene is None or self.first != stretch.first:
             self.scene, self.first, self.period = arena.scene, stretch.first, -1
         arena = arena._replace(scene=self.scene)
-        numbered = zip(numbers, frames, strict=True)
+        numbered = zip(window.numbers, window.frames, strict=True)
         for period, group in groupby(numbered, lambda one: (one[0] - self.first) // UPDATE_FRAMES):
             own = [frame for _, frame in group]
             if period != self.period:
                 arena = runner.timed("background", _updated)(arena, own[0])
                 self.scene, self.period = arena.scene, period
-            yield from runner.map("background", partial(_segment, arena, stretch.record), own)
+            yield from runner.map("background", partial(_segment, arena), own)
 
     def state(self) -> list[Any]:
         """Return what the next frames need."""
@@ -66,13 +60,13 @@ class ArenaMasks:
         self.scene, self.first, self.period = state
 
 
-def _segment(arena: Arena, record: dict[str, Any] | None, frame: np.ndarray) -> Mask:
+def _segment(arena: Arena, frame: np.ndarray) -> Mask:
     image, motion = arena.view(frame)
     soft = draw(_bodies(arena, image), image.shape).astype(np.float32)
     soft = to_frame(soft, motion)
     if soft.shape != frame.shape[:2]:
         soft = cv2.resize(soft, frame.shape[1::-1])
-    return Mask(soft, fixed_camera=True, arena=True, lookalikes=arena.lookalikes, interval=record)
+    return Mask(soft, fixed_camera=True)
 
 
 def _bodies(arena: Arena, image: np.ndarray) -> list[Blob]:

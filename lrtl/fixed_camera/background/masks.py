@@ -23,8 +23,8 @@ from lrtl.fixed_camera.background.trust import find_bare, is_overlooked, unmoved
 from lrtl.fixed_camera.stretches import SAMPLES
 from lrtl.masks.pixels import reduced_size
 from lrtl.media.spans import spread_over
-from lrtl.postprocess.step import NeedsFlow, Step
-from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window
+from lrtl.postprocess.step import NeedsFlow
+from lrtl.postprocess.window import Draw, Mask, ProposeAt, Proposer, Runner, Stretch, Window
 from lrtl.settings.methods import BY_LABELS
 from lrtl.settings.stages import MergeConfig
 
@@ -49,7 +49,7 @@ class BackgroundSubtraction:
         boundaries: the step that draws the motion masks, which a window without flow lacks.
     """
 
-    def __init__(self, config: MergeConfig, propose: Proposer, boundaries: Step) -> None:
+    def __init__(self, config: MergeConfig, propose: Proposer, boundaries: Draw) -> None:
         self.propose, self.boundaries = propose, boundaries
         unrefined = LEARNED_OVERLAP if config.outlines == "learned" else 1
         self.is_refined = config.refinement != "none" or config.affinity == BY_LABELS

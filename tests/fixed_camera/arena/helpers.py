@@ -8,7 +8,7 @@ import numpy as np
 from lrtl.fixed_camera.arena.masks import ArenaMasks
 from lrtl.fixed_camera.choice import Candidates
 from lrtl.machine.runner import SERIAL
-from lrtl.postprocess.window import Stretch
+from lrtl.postprocess.window import Stretch, Window
 
 SIZE = 120, 160
 FRAMES = 48
@@ -89,7 +89,14 @@ def survey(frames, count=0):
 def segment(frames, count=0):
     stretch = survey(frames, count)
     assert stretch, "the frames were not taken for an arena"
-    masks = ArenaMasks().stream(stretch, range(len(frames)), frames, SERIAL)
+    return masks_in(stretch, frames)
+
+
+def masks_in(stretch, frames, first=0, method=None):
+    """The masks (F, H, W) bool of an arena's frames, from the index `first` on."""
+    numbers = range(first, first + len(frames))
+    window = Window(frames, np.zeros((len(frames), 1, 1)), [], [], numbers=numbers)
+    masks = (method or ArenaMasks()).segment(stretch, window, SERIAL)
     return np.stack([mask.soft > 0.5 for mask in masks])
 
 

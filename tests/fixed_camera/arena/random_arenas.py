@@ -13,10 +13,8 @@ import numpy as np
 
 import lrtl
 from lrtl.fixed_camera.arena.light import LOGARITHM
-from lrtl.fixed_camera.arena.masks import ArenaMasks
-from lrtl.machine.runner import SERIAL
 from lrtl.objects.centres import body_centre
-from tests.fixed_camera.arena.helpers import Animal, film, floor, survey
+from tests.fixed_camera.arena.helpers import Animal, film, floor, masks_in, survey
 from tests.postprocess.helpers import linked
 
 SIZE = 150, 160
@@ -92,8 +90,7 @@ def failure(seed):
     """Say what is wrong with the rows of a seed's arena, or return None."""
     frames, bodies, movers = random_arena(seed)
     if stretch := survey(frames):
-        masks = ArenaMasks().stream(stretch, range(FRAMES), frames, SERIAL)
-        objects = linked([mask.soft > 0.5 for mask in masks], frames)
+        objects = linked(masks_in(stretch, frames), frames)
     elif seed in MISSED:
         objects = lrtl.segment(frames, cores=1).objects
     else:

@@ -7,8 +7,6 @@ import pytest
 from lrtl.fixed_camera import choice
 from lrtl.fixed_camera.arena.blobs import find_blobs
 from lrtl.fixed_camera.arena.clocks import find_clocks
-from lrtl.fixed_camera.arena.masks import ArenaMasks
-from lrtl.machine.runner import SERIAL
 from tests.fixed_camera.arena.helpers import (
     PAIR,
     SIZE,
@@ -16,6 +14,7 @@ from tests.fixed_camera.arena.helpers import (
     blob_counts,
     film,
     floor,
+    masks_in,
     segment,
     survey,
     worst_iou,
@@ -43,8 +42,8 @@ def test_an_animal_is_found_whole_on_a_darker_floor():
 def test_a_visitor_that_no_sample_shows_is_found(colour):
     stretch = survey(film(PAIR[:1], floor(150))[0])
     frames, truth = film([PAIR[0], PAIR[1]._replace(colour=colour)], floor(150), count=6)
-    masks = [mask.soft > 0.5 for mask in ArenaMasks().stream(stretch, range(6), frames, SERIAL)]
-    assert worst_iou(np.stack(masks), truth) > GOOD
+    masks = masks_in(stretch, frames)
+    assert worst_iou(masks, truth) > GOOD
 
 
 def test_a_pale_animal_that_keeps_beside_a_dark_one_is_found():

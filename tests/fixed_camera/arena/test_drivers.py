@@ -13,9 +13,11 @@ from lrtl.clips import training_free
 from lrtl.commands.segment import segment_clips
 from lrtl.files.images import read_mask
 from lrtl.inference import streaming
+from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import SERIAL, Mask
+from lrtl.settings.steps import STEPS, Entry
 from tests.datasets.videos import write_video
-from tests.fixed_camera.arena.helpers import PAIR, Animal, blob_counts, film, worst_iou
+from tests.fixed_camera.arena.helpers import PAIR, SIZE, Animal, blob_counts, film, worst_iou
 from tests.postprocess.helpers import no_motion, subtraction
 
 STILL = Animal((40, 100), radius=0, turn=0)
@@ -31,7 +33,7 @@ def test_the_workflow_gives_the_masks_of_a_clip(length):
         window = whole.crop(first, min(first + (length or len(frames)), len(frames)))
         masks += step(replace(window, masks=map(Mask, window.foreground)), SERIAL).masks
     result = lrtl.segment(frames, cores=1)
-    assert all(mask.arena for mask in masks)
+    assert all(mask.interval.arena for mask in masks)
     np.testing.assert_array_equal([mask.soft > 0.5 for mask in masks], np.asarray(result.masks))
     assert worst_iou(np.asarray(result.masks), truth) > 0.7
     assert np.asarray(result.objects).max() == 2
@@ -55,6 +57,24 @@ def test_a_refinement_leaves_only_small_animals_to_contrast():
     tiny = [one._replace(length=2) for one in PAIR]
     assert step.survey(no_motion(film(tiny)[0])).stretches[0].arena
     assert not step.survey(no_motion(film()[0])).stretches[0].arena
+
+
+class KeepLeft(Step):
+    needs_flow = False
+
+    def __call__(self, window, runner):
+        is_left = np.arange(SIZE[1]) < SIZE[1] // 2
+        masks = (mask._replace(soft=mask.soft * is_left) for mask in window.masks)
+        return replace(window, masks=masks)
+
+
+def test_a_step_that_a_user_adds_applies_to_an_arena(monkeypatch):
+    frames, _ = film()
+    whole = np.asarray(lrtl.segment(frames, cores=1).masks)
+    monkeypatch.setitem(STEPS, "left", Entry("masks", f"{__name__}:KeepLeft", lambda _: True))
+    left = np.asarray(lrtl.segment(frames, cores=1).masks)
+    assert whole[..., SIZE[1] // 2 :].any()
+    np.testing.assert_array_equal(left, whole & (np.arange(SIZE[1]) < SIZE[1] // 2))
 
 
 def test_a_stated_count_gives_a_still_animal_an_id():
@@ -92,7 +112,7 @@ def test_an_interrupted_arena_continues_with_the_same_ids(tmp_path, monkeypatch)
 
     write_video(clip := tmp_path / "a.mp4", film(count=70)[0])
     segment_clips([clip], out=tmp_path / "whole", threads=2)
-    monkeypatch.setattr(streaming, "ARENA_WINDOW", 30)
+    monkeypatch.setattr(streaming, "MAX_FLOWLESS_WINDOW", 30)
     commit = training_free.Journal.commit
     monkeypatch.setattr(training_free.Journal, "commit", stop)
     for _ in range(3):

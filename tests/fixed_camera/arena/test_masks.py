@@ -6,7 +6,6 @@ import pytest
 
 from lrtl.fixed_camera.arena.masks import ArenaMasks
 from lrtl.fixed_camera.arena.survey import BODY_PIXELS
-from lrtl.machine.runner import SERIAL
 from tests.fixed_camera.arena.helpers import (
     PAIR,
     SIZE,
@@ -14,6 +13,7 @@ from tests.fixed_camera.arena.helpers import (
     blob_counts,
     film,
     floor,
+    masks_in,
     segment,
     survey,
     worst_iou,
@@ -127,8 +127,8 @@ def test_the_ghost_of_something_that_was_taken_away_fades():
     animals = [one._replace(colour=10) for one in PAIR]
     stretch = survey(film(animals, floor(70, 2), under=lay_paper)[0])
     frames, _ = film(animals, floor(70, 2), count=150)
-    masks = [*ArenaMasks().stream(stretch, range(150), frames, SERIAL)]
-    assert [blob_counts([masks[t].soft > 0.5]) for t in (0, -1)] == [{3}, {2}]
+    masks = masks_in(stretch, frames)
+    assert [blob_counts([masks[t]]) for t in (0, -1)] == [{3}, {2}]
 
 
 def test_only_large_animals_are_reduced():
@@ -143,10 +143,10 @@ def test_only_large_animals_are_reduced():
 def test_the_masks_do_not_depend_on_where_a_window_ends():
     frames, _ = film(count=80)
     stretch, first, second = survey(frames), ArenaMasks(), ArenaMasks()
-    masks = [*first.stream(stretch, range(37), frames[:37], SERIAL)]
+    masks = [*masks_in(stretch, frames[:37], 0, first)]
     second.restore(first.state())
-    masks += second.stream(stretch, range(37, 80), frames[37:], SERIAL)
-    np.testing.assert_array_equal([one.soft > 0.5 for one in masks], segment(frames))
+    masks += [*masks_in(stretch, frames[37:], 37, second)]
+    np.testing.assert_array_equal(masks, segment(frames))
 
 
 @pytest.mark.parametrize("row", [14, 174])
