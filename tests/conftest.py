@@ -291,7 +291,8 @@ def write_labels(
 def repeatable_bytes(file: Path) -> bytes:
     """Read a file, without the timings among a run's metrics and their effect on its checksum."""
     data = file.read_bytes()
-    if file.name == f"{METRICS}.sha256" and (table := file.with_name(METRICS)).exists():
+    has_checksum = file.name in (f"{METRICS}.sha256", ".record.json")
+    if has_checksum and (table := file.with_name(METRICS)).exists():
         return data.replace(hashlib.sha256(table.read_bytes()).hexdigest().encode(), b"")
     if file.name != METRICS or not data.partition(b"\n")[0].endswith(",".join(TIMINGS).encode()):
         return data
