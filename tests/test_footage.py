@@ -42,7 +42,9 @@ def test_refining_keeps_a_shopper_who_stops(dinov2_weights):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("name", "count"), [("fish-fourteen", 14), ("mice-two", 2)])
+@pytest.mark.parametrize(
+    ("name", "count"), [("fish-fourteen", 14), ("mice-two", 2), ("chamber-cable", 1)]
+)
 def test_real_animals_keep_their_ids(name, count, tmp_path):
     found = segmented(clip := find_clip(name), tmp_path)
     assert found["id"].nunique() == count

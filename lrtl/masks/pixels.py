@@ -110,8 +110,11 @@ def disc(radius: int) -> np.ndarray:
 
 def close_square(image: np.ndarray, radius: int) -> np.ndarray:
     """Fill the valleys of an image (h, w) uint8 that a square of a radius does not fit into."""
+    if not radius:
+        return image
     square = np.ones((2 * radius + 1,) * 2, np.uint8)
-    return cv2.morphologyEx(image, cv2.MORPH_CLOSE, square) if radius else image
+    closed = cv2.erode(cv2.dilate(image, square), square, borderValue=0)  # the edge is no ridge
+    return cv2.max(image, closed)
 
 
 def close(mask: np.ndarray, radius: int) -> np.ndarray:

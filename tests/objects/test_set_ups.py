@@ -4,7 +4,17 @@ import numpy as np
 import pytest
 
 from lrtl.motion.points import NO_POINTS
-from tests.objects.arenas import BLACK, WHITE, draw, ids_of_things, link, new_linker, to_and_fro
+from tests.objects.arenas import (
+    BLACK,
+    FLOOR,
+    SIZE,
+    WHITE,
+    draw,
+    ids_of_things,
+    link,
+    new_linker,
+    to_and_fro,
+)
 
 SHELTER = np.s_[:, 70:130]
 GREY, RED = 150, (200, 40, 40)
@@ -277,3 +287,22 @@ def test_a_count_keeps_apart_two_cages_whose_mice_are_out_in_turn():
 def test_an_arena_is_found_to_be_closed_and_a_street_is_not():
     assert link(60, lambda t: [(to_and_fro(t, 30, 170), 60)], SHELTER)[0].findings()["closed"]
     assert "closed" not in link(60, lambda t: [(5 * t - 40, 60)])[0].findings()
+
+
+def test_a_faint_little_animal_has_an_id_beside_a_large_dark_mover():
+    def things(t):
+        return [(to_and_fro(t, 20, 60), 30, (5, 3), GREY), (150, to_and_fro(t, 45, 75), (40, 30))]
+
+    assert are_their_own(ids_of_things(60, things))
+
+
+def test_a_mesh_does_not_cut_an_animal_into_bodies():
+    rows, columns = np.indices(SIZE)
+    is_wire = (rows % 10 < 2) | (columns % 10 < 2)
+    linker = new_linker()
+    for t in range(60):
+        frame, truth = draw([(to_and_fro(t, 40, 160, 3), to_and_fro(t, 35, 85, 1), (30, 16))])
+        frame[is_wire] = FLOOR
+        linker.add(truth > 0, NO_POINTS, fixed_camera=True, frame=frame)
+    objects = np.asarray(linker.objects())
+    assert objects.max() == 1 and objects.any((1, 2)).all()

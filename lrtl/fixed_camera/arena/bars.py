@@ -1,51 +1,45 @@
-"""Find out whether thin, static occluders slice the animals, as the wires of a cage's lid do.
+"""Join the pieces of an animal across thin, static things, such as a lid's wires or a rail."""
 
-Such bars may have the floor's brightness, so the scene need not show them. The gaps in the animals
-do: they stay in place while the animals pass, unlike a gap between two animals or two legs.
-"""
+from typing import NamedTuple
 
-import math
-from collections.abc import Sequence
-
+import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.blobs import draw, find_blobs, usual_area
-from lrtl.fixed_camera.arena.model import MIN_AREA, MIN_PART
-from lrtl.masks.pixels import close_square
-
-MIN_PIECES = 1.5  # of a usual animal; lowering it takes the gaps between limbs for bars
-MIN_STAYED = 0.75  # of the gaps; lowering it joins animals that follow each other
-MIN_NEW_GROUND = 0.3  # of an animal that counts as passing; one that rests counts once
+from lrtl.masks.blobs import RING_GAP
+from lrtl.masks.pixels import close_square, disc
+from lrtl.masks.regions import bounding_box
 
 
-def gap_radius(changed: Sequence[np.ndarray]) -> int:
-    """Give the radius that closes the gaps of bars, or 0 if there are none.
+class Bars(NamedTuple):
+    """The bars of an arena. `lrtl.masks.bars` finds those that its scene does not show."""
 
-    A bar must be narrower than the pieces between two of them.
+    radius: int = 0  # that closes the gap of one
+    places: np.ndarray | None = None  # (h, w) uint8, unless they may be anywhere
+    level: int = 0  # a contrast that every body exceeds
 
-    Args:
-        changed: for each sample, where (h, w) bool it differs from the scene.
-    """
-    by_sample = [find_blobs(one, MIN_AREA) for one in changed]
-    area = usual_area(blob for own in by_sample for blob in own)
-    if not area:
-        return 0
-    usual = min((blob for own in by_sample for blob in own), key=lambda one: abs(one.area - area))
-    radius = math.ceil(usual.depth())
-    covers = np.zeros(changed[0].shape, np.int16)  # how often each pixel lies within an animal
-    gaps = np.zeros_like(covers)  # and how often in a gap of one
-    pieces = wholes = 0
-    for own in by_sample:
-        found = [blob for blob in own if blob.area >= MIN_PART * area]
-        mask = draw(found, covers.shape)
-        joined = find_blobs(close_square(mask.view(np.uint8), radius).view(bool), MIN_AREA)
-        pieces += len(found)
-        wholes += len(joined)
-        for blob in joined:
-            if np.mean(blob.values(covers) == 0) > MIN_NEW_GROUND:
-                covers[blob.box] += blob.inside
-                gaps[blob.box] += blob.inside & ~mask[blob.box]
-    # Of the other animals that passed the place of a gap, most must have had a gap there too.
-    stayed = np.sum(gaps * (gaps - 1))
-    passed = np.sum(gaps * (covers - 1))
-    return radius if pieces > MIN_PIECES * wholes and stayed > MIN_STAYED * passed else 0
+    def bridge(self, values: np.ndarray) -> np.ndarray:
+        """Continue a contrast (h, w) across the bars that have it on both sides."""
+        if self.places is None:
+            return close_square(values, self.radius)
+        box = bounding_box(values > self.level)  # most of a frame is bare floor
+        if not self.places[box].any():
+            return values
+        bridged = values.copy()
+        cv2.copyTo(close_square(values[box], self.radius), self.places[box], bridged[box])
+        return bridged
+
+
+NO_BARS = Bars()
+
+
+def line_contrast(scene: np.ndarray, width: int) -> np.ndarray:
+    """Measure (h, w) uint8 how much the things below a width stand out from a scene (h, w)."""
+    square = np.ones((width, width), np.uint8)
+    pale = cv2.morphologyEx(scene, cv2.MORPH_TOPHAT, square)
+    dark = cv2.morphologyEx(scene, cv2.MORPH_BLACKHAT, square)
+    return np.maximum(pale, dark)
+
+
+def with_blur(lines: np.ndarray) -> np.ndarray:
+    """Widen some lines (h, w) bool by their blurred edges, to a mask (h, w) uint8."""
+    return cv2.dilate(lines.view(np.uint8), disc(RING_GAP))

@@ -5,10 +5,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from lrtl.fixed_camera.arena.blobs import Blob, find_blobs, usual_area
+from lrtl.fixed_camera.arena.bars import NO_BARS, Bars
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast
-from lrtl.fixed_camera.arena.model import MIN_AREA, MIN_MARGIN, MIN_PART
-from lrtl.masks.pixels import close_square
+from lrtl.fixed_camera.arena.model import MIN_MARGIN
+from lrtl.masks.blobs import MIN_AREA, MIN_PART, Blob, find_blobs, usual_area
 
 CLEARLY = 2  # factor by which a blob stands out more in one image than in the other
 
@@ -37,19 +37,18 @@ class Change(NamedTuple):
 
 
 def find_changes(
-    samples: np.ndarray, scene: np.ndarray, level: float, min_area: float = MIN_AREA, gap: int = 0
+    samples: np.ndarray,
+    scene: np.ndarray,
+    level: float,
+    min_area: float = MIN_AREA,
+    bars: Bars = NO_BARS,
 ) -> list[Change]:
-    """List the blobs in which samples (n, h, w) exceed a contrast, apart from mere specks.
-
-    `gap` is that of an `Arena`.
-    """
+    """List the blobs in which samples (n, h, w) exceed a contrast, apart from mere specks."""
     found = [
         (n, blob, sign)
         for n, image in enumerate(samples)
         for sign in (DARK, PALE)
-        for blob in find_blobs(
-            close_square(contrast(image, scene, sign), gap) > int(level), min_area
-        )
+        for blob in find_blobs(bars.bridge(contrast(image, scene, sign)) > int(level), min_area)
     ]
     speck_area = MIN_PART * usual_area(blob for _, blob, _ in found)
     changes = []

@@ -11,8 +11,8 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.blobs import find_blobs
 from lrtl.fixed_camera.arena.light import median_of
+from lrtl.masks.blobs import find_blobs
 
 EDGE_BAND = 0.12  # of the height, at the top and at the bottom
 MIN_STROKE = 80  # grey levels between a digit and its ground

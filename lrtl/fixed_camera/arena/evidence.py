@@ -10,17 +10,13 @@ from itertools import pairwise
 import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs, total_area
+from lrtl.fixed_camera.arena.bars import line_contrast, with_blur
+from lrtl.fixed_camera.arena.changes import find_changes
 from lrtl.fixed_camera.arena.light import PALE, contrast, in_one_light, log_light, median_of
-from lrtl.fixed_camera.arena.model import (
-    FLOORS,
-    MIN_AREA,
-    MIN_CLEARANCE,
-    MIN_DEPTH,
-    MIN_PART,
-    Arena,
-)
-from lrtl.masks.pixels import disc, quantile, resize_by_halving
+from lrtl.fixed_camera.arena.model import FLOORS, MIN_CLEARANCE, MIN_SIZE, Arena
+from lrtl.fixed_camera.arena.visitors import find_bodies, find_visitors, is_body
+from lrtl.masks.blobs import MIN_AREA, MIN_PART, Blob, draw, find_blobs, total_area
+from lrtl.masks.pixels import quantile, resize_by_halving
 
 # Each flaw counts in a unit of its own. Raising a unit makes that flaw weigh less.
 UNSTEADINESS = 0.11  # see `unsteadiness`; rooms with people have several units
@@ -34,7 +30,7 @@ OPEN_ERROR = 15  # is added to that unit, over an animal's pixels; small ones hu
 MOTTLING = 0.03  # see `_mottling`, as with the spots of a coat
 
 OUTLIERS = 1 / 12  # fraction of the samples that may show anything, such as a hand
-LONE_QUANTILE = 0.8  # of the samples; lowering it overlooks longer visits of another hue
+USUAL = 0.8  # of the samples; lowering it overlooks longer visits of another hue, and huddles
 MIN_STIRRED = 0.1  # of a moving body, which differs from the samples before and after
 SURROUND_WIDTH = 2.5  # in square roots of an animal's area; nothing so wide is an animal
 FEW_SAMPLES = 12  # for the slower measures; an arena needs so many frames
@@ -44,8 +40,7 @@ def measure_main_flaws(arena: Arena, samples: np.ndarray) -> Iterator[tuple[str,
     """Yield the flaws that no further kind of animal could mend, each in its unit."""
     kind = arena.kinds[0]
     yield "noise", MIN_CLEARANCE * arena.noise / kind.level
-    few = samples[:: max(1, len(samples) // FEW_SAMPLES)]
-    yield "open outline", _open_outline(arena, few) / (OPEN + OPEN_ERROR / kind.area)
+    yield "open outline", _open_outline(arena, samples) / (OPEN + OPEN_ERROR / kind.area)
 
 
 def measure_flaws(
@@ -65,6 +60,7 @@ def measure_flaws(
     yield "unsteady area", _unsteadiness_by_kind(plain, samples, in_view) / unit
     step = max(1, len(samples) // FEW_SAMPLES)
     yield "mottling", _mottling(arena, samples[::step]) / MOTTLING
+    yield "missed companion", _missed_pale(arena, samples[::step]) / ABSENCE
     usual = np.median([*map(total_area, in_view)])
     yield "missed motion", _missed_area(arena, samples[::step], pictures[::step]) / (MISSED * usual)
 
@@ -129,19 +125,21 @@ def _open_outline(arena: Arena, samples: np.ndarray) -> float:
     square = np.ones((round(SURROUND_WIDTH * kind.area**0.5) | 1,) * 2, np.uint8)
     surround = cv2.morphologyEx(is_alike.view(np.uint8), cv2.MORPH_OPEN, square)
     # Nor is a rail or a grid a part of it, which is thinner than any body.
-    thick = cv2.morphologyEx(
-        is_alike.view(np.uint8), cv2.MORPH_OPEN, disc(round(MIN_DEPTH * kind.depth))
-    )
-    surround[is_alike & (thick == 0)] = 1
-    alike = total = 0.0
+    lines = line_contrast(arena.scene, round(kind.depth) | 1) > arena.outline_level(kind) / 2
+    surround = cv2.max(surround, with_blur(lines))
+    fractions = []
     for image in samples:
+        alike = total = 0
         for blob in arena.by_kind(image)[0]:
             ring = blob.ring(1, image.shape)
             beyond = ring.values(image)[ring.values(surround) == 0]
             steps = kind.sign * (np.median(blob.values(image)) - beyond)
             alike += np.count_nonzero(steps < arena.outline_level(kind) / 2)
             total += len(beyond)
-    return alike / max(total, 1)
+        fractions += [alike / total] if total else []
+    # In some samples, an animal presses against a dark wall or its own reflection.
+    kept = sorted(fractions)[: round(USUAL * len(fractions))]
+    return float(np.mean(kept or 0))
 
 
 def _mottling(arena: Arena, samples: np.ndarray) -> float:
@@ -172,16 +170,36 @@ def _away_from(blobs: list[Blob], pixels: np.ndarray) -> np.ndarray:
     return np.exp(1j * np.arctan2(down, right))
 
 
+def _missed_pale(arena: Arena, samples: np.ndarray) -> float:
+    """Measure the fraction of the samples that show a pale body which the arena does not find.
+
+    It may rest for so long that the scene holds it, so the median is the reference. A dark one may
+    be a shadow.
+    """
+    level = arena.clear_level
+    changes = find_changes(samples, median_of(samples), level, MIN_SIZE * arena.kinds[0].area)
+    bodies = [one for one in changes if one.sign == PALE and is_body(arena, one, level)]
+    found = {
+        n: arena.around(find_bodies(arena, samples[n])) for n in {one.sample for one in bodies}
+    }
+    missed = {one.sample for one in bodies if one.blob.values(found[one.sample]).mean() < 0.5}
+    return len(missed) / len(samples)
+
+
 def _missed_area(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]) -> float:
     """Count the pixels of a usual sample in which a body of some colour moves beside the animals.
 
     What is also in the sample before or after it is a lamp or a change of the scene. What is away
-    from the animals counts even if it is in few samples.
+    from the animals counts even if it is in few samples, unless it is found as a visitor.
     """
     size = min(arena.scene.shape, pictures[0].shape[:2])
     scale = np.prod(size) / arena.scene.size
-    around = (arena.around(arena.animals(one, with_limbs=True)) for one in samples)
-    covered = np.stack([resize_by_halving(255 * one.view(np.uint8), size) > 0 for one in around])
+
+    def drawn(blobs: list[Blob]) -> np.ndarray:
+        return resize_by_halving(255 * arena.around(blobs).view(np.uint8), size) > 0
+
+    animals = [arena.animals(one, with_limbs=True) for one in samples]
+    covered = np.stack([*map(drawn, animals)])
     changes = np.zeros(covered.shape, np.uint8)
     steps = np.zeros_like(changes[1:])
     for channel in range(3):
@@ -204,7 +222,8 @@ def _missed_area(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarra
             if arena.is_thick(blob, scale**0.5)
             and all(blob.values(one).mean() > MIN_STIRRED for one in stirred)
         ]
-        lone = [one for one in bodies if not one.grown(distance, size).values(is_covered).any()]
+        is_found = is_covered | drawn(find_visitors(arena, samples[n], animals[n]))
+        lone = [one for one in bodies if not one.grown(distance, size).values(is_found).any()]
         areas.append(total_area(find_blobs(draw(bodies, size) & (change > level), min_area)))
         lone_areas.append(total_area(find_blobs(draw(lone, size) & (change > level), min_area)))
-    return float(max(np.median(areas), np.quantile(lone_areas, LONE_QUANTILE)) / scale)
+    return float(max(np.median(areas), np.quantile(lone_areas, USUAL)) / scale)

@@ -5,11 +5,20 @@ from collections.abc import Iterator, Sequence
 import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.bars import gap_radius
-from lrtl.fixed_camera.arena.blobs import Blob, draw, total_area, usual_area
+from lrtl.fixed_camera.arena.bars import Bars, line_contrast, with_blur
 from lrtl.fixed_camera.arena.changes import Change, find_changes, uncover
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, median_of
-from lrtl.fixed_camera.arena.model import OUTLINE_LEVEL, Arena, Kind
+from lrtl.fixed_camera.arena.model import (
+    MIN_CONTRAST,
+    MIN_DEPTH,
+    MIN_SIZE,
+    OUTLINE_LEVEL,
+    UPPER,
+    Arena,
+    Kind,
+)
+from lrtl.masks.bars import gap_radius
+from lrtl.masks.blobs import Blob, draw, total_area, usual_area, usual_blob
 from lrtl.masks.pixels import quantile
 from lrtl.media.spans import spread_over
 
@@ -20,7 +29,6 @@ UNREST_FACTOR = 2  # the same for the quantile of a single pixel
 MIN_LEVEL = 1.5  # multiples of the noise that an animal's core exceeds
 FAINTEST = 0.15  # of a usual sample's largest contrast; less has no say in the animals' level
 MIN_DISTANCE = 1.0  # in square roots of a body's area; its shadow and its limbs lie closer
-TOTAL_QUANTILE = 0.75  # of the samples; in the others, no animal hides
 RESTING_TIME = 0.25  # of the samples; an animal that rests so long keeps its tail
 MIN_MAJORITY = 2  # factor by which the changes of one sign cover more, if the animals seldom rest
 
@@ -33,35 +41,52 @@ def fit_arenas(samples: np.ndarray) -> Iterator[Arena]:
     noise = max(MIN_NOISE, NOISE_FACTOR * float(usual))
     level = _level(differences, noise)
     outline = max(noise, OUTLINE_LEVEL * level)
-    gap = max(
-        gap_radius([contrast(one, median, sign) > int(level) for one in samples])
-        for sign in (DARK, PALE)
-    )
-    changes = find_changes(samples, median, outline, gap=gap)
+    bars = _find_bars(samples, median, outline)
+    changes = find_changes(samples, median, outline, bars=bars)
     if not changes:
         return
     likelier = _main_sign(changes, len(samples))
-    # A change of the other sign is a place that an animal has left, unless it clearly is not.
     others = [one for one in changes if one.sign != likelier]
-    # Bars blur that evidence, so behind them it must clearly be such a place.
-    vacated = (
-        one for one in others if (one.has_left(outline) if gap else not one.has_come(outline))
-    )
-    if arena := _fit_kind(samples, uncover(median, samples, vacated), likelier, noise, gap):
+    vacated = _vacated(others, usual_blob(one.blob for one in changes), outline, bool(bars.radius))
+    scene = uncover(median, samples, vacated)
+    if bars.radius:  # the gaps may have been those of a mover that the median shows
+        bars = _find_bars(samples, scene, outline)
+    if arena := _fit_kind(samples, scene, likelier, noise, bars):
         yield arena
     # The changes of the likelier sign may be a cable, and the others the animal.
     if 2 * len({one.sample for one in others if one.has_come(outline)}) > len(samples):
         vacated = (one for one in changes if one.sign == likelier and one.has_left(outline))
-        if arena := _fit_kind(samples, uncover(median, samples, vacated), -likelier, noise, gap):
+        if arena := _fit_kind(samples, uncover(median, samples, vacated), -likelier, noise, bars):
             yield arena
 
 
+def _find_bars(samples: np.ndarray, scene: np.ndarray, level: float) -> Bars:
+    """Find bars by the gaps in what is darker or paler than a scene, by more than a level."""
+    changed = (
+        [contrast(one, scene, sign) > int(level) for one in samples] for sign in (DARK, PALE)
+    )
+    return Bars(max(map(gap_radius, changed)))
+
+
+def _vacated(others: list[Change], usual: Blob, level: float, has_bars: bool) -> Iterator[Change]:
+    """Yield those changes of the other sign that are places which an animal has left.
+
+    In a narrow arm of a maze, the evidence is unclear. Then the place must resemble a usual body,
+    unlike a cable or a tail. Bars always blur the evidence.
+    """
+    depth = usual.depth()
+    for one in others:
+        is_body = one.blob.area >= MIN_SIZE * usual.area and one.blob.depth() >= MIN_DEPTH * depth
+        if one.has_left(level) or (is_body and not has_bars and not one.has_come(level)):
+            yield one
+
+
 def _fit_kind(
-    samples: np.ndarray, scene: np.ndarray, sign: int, noise: float, gap: int
+    samples: np.ndarray, scene: np.ndarray, sign: int, noise: float, bars: Bars
 ) -> Arena | None:
     """Measure the animals of a sign, if the samples show any."""
     level = _level([contrast(one, scene, sign) for one in samples], noise)
-    unsized = Arena(scene, (Kind(sign, level, area=0),), noise, np.zeros_like(scene), gap=gap)
+    unsized = Arena(scene, (Kind(sign, level, area=0),), noise, np.zeros_like(scene), bars=bars)
     by_sample = [unsized.animals(one) for one in samples]
     found = [(blob, image) for own, image in zip(by_sample, samples, strict=True) for blob in own]
     area = usual_area(blob for blob, _ in found)
@@ -71,9 +96,20 @@ def _fit_kind(
     bodies = [bodies[n] for n in spread_over(len(bodies), len(samples))]
     depth = np.median([blob.depth() for blob, _ in bodies])
     coat = np.median([np.median(blob.values(image)) for blob, image in bodies])
-    total = np.quantile([*map(total_area, by_sample)], TOTAL_QUANTILE)
+    total = np.quantile([*map(total_area, by_sample)], UPPER)
     kind = Kind(sign, level, area, float(depth), float(coat), float(total))
-    return unsized._replace(kinds=(kind,))
+    return unsized._replace(kinds=(kind,), bars=bars if bars.radius else _visible_bars(scene, kind))
+
+
+def _visible_bars(scene: np.ndarray, kind: Kind) -> Bars:
+    """Find the lines of a scene that stand out from its texture, and so may be wires.
+
+    A line on the floor that takes the core of a body below its outline always counts.
+    """
+    lines = line_contrast(scene, kind.limb_width)
+    texture = max(MIN_CONTRAST, NOISE_FACTOR * np.quantile(lines[::8, ::8], NOISE_QUANTILE))
+    cutting = int((1 - OUTLINE_LEVEL) * kind.level)
+    return Bars(kind.limb_width // 2, with_blur(lines > min(texture, cutting)), cutting)
 
 
 def refit_scene(arena: Arena, samples: np.ndarray) -> Arena:
@@ -97,13 +133,14 @@ def _trails(arena: Arena, samples: np.ndarray, differences: np.ndarray) -> np.nd
     animals = arena.animals(samples[-1])
     earlier = draw(arena.animals(samples[-1 - int(RESTING_TIME * len(samples))]), size)
     resting = [blob for blob in animals if blob.values(earlier).mean() > 0.5]
-    return differences[-2:].min(0) * ~(arena.around(animals) | near_animals(arena, resting))
+    near = arena.around(animals) | near_animals(arena, resting, arena.kinds[0].area)
+    return differences[-2:].min(0) * ~near
 
 
-def near_animals(arena: Arena, animals: list[Blob]) -> np.ndarray:
-    """Draw some animals (h, w) bool, as far as their shadows and limbs may reach."""
+def near_animals(arena: Arena, animals: list[Blob], area: float) -> np.ndarray:
+    """Draw some animals (h, w) bool, as far as the shadows and limbs of an area may reach."""
     size = arena.scene.shape
-    distance = round(MIN_DISTANCE * arena.kinds[0].area ** 0.5)
+    distance = round(MIN_DISTANCE * area**0.5)
     return draw((blob.grown(distance, size) for blob in animals), size)
 
 
@@ -121,10 +158,11 @@ def _main_sign(changes: list[Change], count: int) -> int:
 
     An animal that rests in the median changes two places when it moves, one in each direction. Any
     other changes one. So the usual sign decides, and if there is none, the surroundings do.
+    Each change counts by the disc that fits into it, so that a long cable does not.
     """
     areas = {DARK: np.zeros(count), PALE: np.zeros(count)}
     for one in changes:
-        areas[one.sign][one.sample] += one.blob.area
+        areas[one.sign][one.sample] += one.blob.depth() ** 2
     for sign in (DARK, PALE):
         if np.median(areas[sign] - MIN_MAJORITY * areas[-sign]) > 0:
             return sign

@@ -3,28 +3,30 @@
 import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs, usual_area
 from lrtl.fixed_camera.arena.changes import Change, find_changes, uncover
 from lrtl.fixed_camera.arena.evidence import unsteadiness
-from lrtl.fixed_camera.arena.fitting import MIN_DISTANCE, MIN_LEVEL, near_animals, refit_scene
+from lrtl.fixed_camera.arena.fitting import MIN_LEVEL, near_animals, refit_scene
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast
 from lrtl.fixed_camera.arena.model import (
     CORE_LEVEL,
-    MIN_AREA,
+    MAX_BLURRED,
+    MAX_SLENDERNESS,
     MIN_CONTRAST,
+    MIN_DEPTH,
     MIN_MARGIN,
+    MIN_SIZE,
     OUTLINE_LEVEL,
+    UPPER,
     Arena,
     Kind,
 )
-from lrtl.masks.pixels import close_square
+from lrtl.fixed_camera.arena.visitors import MIN_VISITOR, is_body
+from lrtl.masks.blobs import MIN_AREA, Blob, draw, usual_blob
+from lrtl.masks.pixels import disc
 
 MAX_KINDS = 4
-MIN_SIZE = 0.25  # of the first kind's area; lowering it takes bedding for animals
-MIN_VISITOR = 20  # pixels; a single frame cannot tell anything smaller from noise
 MIN_SIGHTINGS = 3  # samples in which a further kind is seen
 MAX_UNSTEADINESS = 0.25  # see `unsteadiness`; raising it takes reflections for animals
-CORE_QUANTILE = 0.75  # of the contrasts in a sighting
 MIN_ATTACHED = 0.9  # fraction of its sightings in which a part touches an animal
 MIN_LENGTHWISE = 0.9  # see `_lengthwise`; lowering it takes shadows for parts
 
@@ -36,75 +38,54 @@ def with_all_kinds(arena: Arena, samples: np.ndarray) -> Arena:
     return arena
 
 
-def find_visitors(arena: Arena, image: np.ndarray, animals: list[Blob]) -> list[Blob]:
-    """Find the bodies in an image that are of no kind, as they were too seldom in the samples."""
-    kind = arena.kinds[0]
-    area = min(one.area for one in arena.kinds if not one.is_part)
-    changed = close_square(cv2.absdiff(image, arena.scene), arena.gap) > int(arena.clear_level)
-    blobs = find_blobs(changed, max(MIN_VISITOR, MIN_SIZE * area))
-    known = draw(animals, image.shape)
-    visitors = []
-    for blob in (one for one in blobs if not one.values(known).any()):
-        sign = PALE if blob.mean(image) > blob.mean(arena.scene) else DARK
-        is_echo = sign in (DARK, kind.sign)  # it may be a shadow or a reflection
-        distance = round(MIN_DISTANCE * area**0.5) if is_echo else MIN_MARGIN
-        if blob.grown(distance, image.shape).values(known).any():
-            continue
-        in_image, in_scene = blob.prominence(image, arena.scene)
-        change = Change(0, blob, sign, sign * in_image, -sign * in_scene)
-        if _is_body(arena, change, arena.clear_level, (area / kind.area) ** 0.5):
-            visitors.append(blob)
-    return visitors
-
-
 def _with_next_kind(arena: Arena, samples: np.ndarray) -> Arena | None:
     """Add a kind that is sometimes on its own, or else one that never is."""
     level = max(MIN_CONTRAST, MIN_LEVEL * arena.noise)
     first = arena.kinds[0]
     animals = [arena.animals(one) for one in samples]
     min_area = max(MIN_AREA, MIN_SIZE * first.area)
-    lone = _lone_changes(arena, samples, animals, level, min_area)
+    near = np.stack([near_animals(arena, own, first.area) for own in animals])
+    lone = _lone_changes(arena, samples, near, level, min_area)
     for sign in (-first.sign, first.sign):
         if extended := _with_kind(arena, samples, lone, sign, level):
             return extended
     for sign in (-first.sign, first.sign) if len(arena.kinds) == 1 else ():
         if extended := _with_companion(arena, samples, animals, sign, level):
             return extended
-    return _with_small_kind(arena, samples, animals)
+    return with_small_kind(arena, samples)
 
 
 def _lone_changes(
-    arena: Arena, samples: np.ndarray, animals: list[list[Blob]], level: float, min_area: float
+    arena: Arena, samples: np.ndarray, near: np.ndarray, level: float, min_area: float
 ) -> list[Change]:
-    """List the changes that lie beyond the reach of the shadows and limbs of some animals."""
-    near = np.stack([near_animals(arena, own) for own in animals])
+    """List the changes that do not reach the places `near` (n, h, w) to known animals."""
     bare = np.where(near, arena.scene, samples)
-    changes = find_changes(bare, arena.scene, level, min_area, arena.gap)
+    changes = find_changes(bare, arena.scene, level, min_area, arena.bars)
     size = arena.scene.shape
     return [one for one in changes if not one.blob.grown(1, size).values(near[one.sample]).any()]
 
 
-def _with_small_kind(arena: Arena, samples: np.ndarray, animals: list[list[Blob]]) -> Arena | None:
+def with_small_kind(arena: Arena, samples: np.ndarray) -> Arena | None:
     """Add animals that would be mere specks beside the first kind, as a mouse beside a person.
 
     Only the noise limits their size. Unlike specks, they keep their area and move about.
     """
-    size, max_area = arena.scene.shape, MIN_SIZE * arena.kinds[0].area
+    size, max_area = arena.scene.shape, MIN_SIZE * arena.smallest.area
     if max_area < MIN_VISITOR:
         return None
-    large = [[blob for blob in own if blob.area >= max_area] for own in animals]
-    changes = _lone_changes(arena, samples, large, arena.clear_level, MIN_VISITOR)
-    known = [draw(own, size) for own in animals]
-    bodies = [one for one in changes if _is_body(arena, one, arena.clear_level, scale=0)]
+    large = [[blob for blob in arena.animals(one) if blob.area >= max_area] for one in samples]
+    near = np.stack([near_animals(arena, own, max_area) for own in large])
+    changes = _lone_changes(arena, samples, near, arena.clear_level, MIN_VISITOR)
+    changes = [one for one in changes if one.blob.area < max_area and _is_compact(one.blob)]
+    bodies = [one for one in changes if one.has_come(arena.clear_level)]
     for sign in (DARK, PALE):
         sightings = [one for one in bodies if one.sign == sign]
-        missed = [one for one in sightings if not one.blob.values(known[one.sample]).any()]
         seen = {one.sample for one in sightings}
-        if 2 * len(seen) < len(samples) or len(missed) < MIN_SIGHTINGS:
+        if 2 * len(seen) < len(samples):
             continue
         found = [[one.blob for one in sightings if one.sample == sample] for sample in seen]
         if unsteadiness(found, size) < MAX_UNSTEADINESS:
-            return arena._replace(kinds=(*arena.kinds, _describe(missed, samples, arena.scene)))
+            return arena._replace(kinds=(*arena.kinds, _describe(sightings, samples, arena.scene)))
     return None
 
 
@@ -112,7 +93,7 @@ def _with_kind(
     arena: Arena, samples: np.ndarray, changes: list[Change], sign: int, level: float
 ) -> Arena | None:
     """Add the kind that some changes of a sign show, if its area is steady."""
-    sightings = [one for one in changes if one.sign == sign and _is_body(arena, one, level)]
+    sightings = [one for one in changes if one.sign == sign and is_body(arena, one, level)]
     if len({one.sample for one in sightings}) < MIN_SIGHTINGS:
         return None
     kind = _describe(sightings, samples, arena.scene)
@@ -131,6 +112,8 @@ def _with_companion(
 ) -> Arena | None:
     """Add a kind of a sign that is usually beside the animals, and is not their shadow."""
     first = arena.kinds[0]
+    if sign == first.sign and first.area < MAX_BLURRED[sign]:  # blur makes any thin part faint
+        return None
     size = arena.scene.shape
     extreme = np.minimum if sign == DARK else np.maximum
     beside = extreme(samples, arena.scene)
@@ -139,8 +122,8 @@ def _with_companion(
         image[bodies] = arena.scene[bodies]
     min_area = max(MIN_AREA, MIN_SIZE * first.area)
     outline = max(arena.noise, OUTLINE_LEVEL * level) if sign == first.sign else level
-    changes = find_changes(beside, arena.scene, outline, min_area, arena.gap)
-    changes = [one for one in changes if _is_body(arena, one, level)]
+    changes = find_changes(beside, arena.scene, outline, min_area, arena.bars)
+    changes = [one for one in changes if is_body(arena, one, level)]
     if 2 * len({one.sample for one in changes}) < len(samples):
         return None
     hosts = [_touched(one.blob, animals[one.sample], size) for one in changes]
@@ -154,12 +137,13 @@ def _with_companion(
     return extended._replace(kinds=(*arena.kinds, extended.kinds[-1]._replace(is_part=is_part)))
 
 
-def _is_body(arena: Arena, change: Change, level: float, scale: float = 1) -> bool:
-    """Tell whether a change may be an animal. Where its like would not show, it is a reflection."""
-    is_hidden = not arena.would_show(change.blob.mean(arena.scene))
-    if is_hidden and change.sign == arena.kinds[0].sign:
-        return False
-    return change.has_come(level) and arena.is_thick(change.blob, scale)
+def _is_compact(blob: Blob) -> bool:
+    """Tell whether a blob, without its thin parts, is not much more slender than a disc."""
+    depth = blob.depth()
+    body = cv2.morphologyEx(
+        blob.inside.view(np.uint8), cv2.MORPH_OPEN, disc(int(MIN_DEPTH * depth))
+    )
+    return cv2.countNonZero(body) <= MAX_SLENDERNESS * np.pi * depth**2
 
 
 def _touched(blob: Blob, animals: list[Blob], size: tuple[int, ...]) -> Blob | None:
@@ -193,6 +177,7 @@ def _describe(sightings: list[Change], samples: np.ndarray, scene: np.ndarray) -
     cores = []
     for sample, blob, sign, *_ in sightings:
         values = contrast(samples[sample][blob.box], scene[blob.box], sign)
-        cores.append(np.quantile(values[blob.inside], CORE_QUANTILE))
+        cores.append(np.quantile(values[blob.inside], UPPER))
     level = CORE_LEVEL * float(np.median(cores))
-    return Kind(sightings[0].sign, level, usual_area(one.blob for one in sightings))
+    usual = usual_blob(one.blob for one in sightings)
+    return Kind(sightings[0].sign, level, usual.area, usual.depth())

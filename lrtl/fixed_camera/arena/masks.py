@@ -10,16 +10,15 @@ import cv2
 import numpy as np
 
 from lrtl.activity.camera import to_frame
-from lrtl.fixed_camera.arena.blobs import Blob, draw
 from lrtl.fixed_camera.arena.changes import CLEARLY
-from lrtl.fixed_camera.arena.kinds import find_visitors
-from lrtl.fixed_camera.arena.model import Arena
+from lrtl.fixed_camera.arena.model import UPPER, Arena
+from lrtl.fixed_camera.arena.visitors import find_bodies
+from lrtl.masks.blobs import Blob, draw
 from lrtl.masks.pixels import disc
 from lrtl.postprocess.window import Mask, Runner, Stretch, Window
 
 UPDATE_FRAMES = 25  # from one update of the scene to the next
 UPDATE_WEIGHT = 0.25  # of a frame in an update; raising it also absorbs animals that are missed
-EDGE_QUANTILE = 0.75  # of the edges along an outline, a part of which may lie on a wall
 
 
 class ArenaMasks:
@@ -62,22 +61,17 @@ class ArenaMasks:
 
 def _segment(arena: Arena, frame: np.ndarray) -> Mask:
     image, motion = arena.view(frame)
-    soft = draw(_bodies(arena, image), image.shape).astype(np.float32)
+    soft = draw(find_bodies(arena, image), image.shape).astype(np.float32)
     soft = to_frame(soft, motion)
     if soft.shape != frame.shape[:2]:
         soft = cv2.resize(soft, frame.shape[1::-1])
     return Mask(soft, fixed_camera=True)
 
 
-def _bodies(arena: Arena, image: np.ndarray) -> list[Blob]:
-    animals = arena.animals(image, with_limbs=True)
-    return animals + find_visitors(arena, image, animals)
-
-
 def _updated(arena: Arena, frame: np.ndarray) -> Arena:
     """Move the scene towards a frame, except around its animals."""
     image, _ = arena.view(frame)
-    animals = [one for one in _bodies(arena, image) if not _is_ghost(one, image, arena.scene)]
+    animals = [one for one in find_bodies(arena, image) if not _is_ghost(one, image, arena.scene)]
     blend = cv2.addWeighted(image, UPDATE_WEIGHT, arena.scene, 1 - UPDATE_WEIGHT, 0)
     return arena._replace(scene=np.where(arena.around(animals), arena.scene, blend))
 
@@ -90,6 +84,6 @@ def _is_ghost(blob: Blob, image: np.ndarray, scene: np.ndarray) -> bool:
 
     def edge(picture: np.ndarray) -> float:
         edges = cv2.morphologyEx(picture[blob.box], cv2.MORPH_GRADIENT, disc(1))
-        return float(np.quantile(edges[outline], EDGE_QUANTILE, method="nearest"))
+        return float(np.quantile(edges[outline], UPPER, method="nearest"))
 
     return edge(scene) > CLEARLY * edge(image)

@@ -7,11 +7,12 @@ import cv2
 import numpy as np
 
 from lrtl.activity.camera import Stabiliser, to_reference
-from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs, total_area
+from lrtl.fixed_camera.arena.bars import NO_BARS, Bars
 from lrtl.fixed_camera.arena.clocks import Clock, cover
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, is_halo, log_light, relight, to_grey
 from lrtl.fixed_camera.arena.shake import camera_motion
-from lrtl.masks.pixels import close, close_square
+from lrtl.masks.blobs import MIN_AREA, MIN_PART, Blob, draw, find_blobs, total_area
+from lrtl.masks.pixels import close
 
 OUTLINE_LEVEL = 0.6  # of a kind's level; raising it trims shadows, but breaks faint bodies
 CORE_LEVEL = 0.7  # of the contrast that a coat has with a floor; the core of a body exceeds it
@@ -20,10 +21,9 @@ MIN_CLEARANCE = 2.5  # multiples of the noise by which animals stand out; water 
 MIN_DEPTH = 0.5  # of the usual body's; anything thinner is a cable, a tail or an edge
 MAX_SLENDERNESS = 3  # times its area over its depth squared; anything more slender is too
 TOLERANCE = 0.3  # by which the animals' area may differ from the usual one
-MIN_AREA = 3  # pixels of a body
 MIN_CORE = 0.5  # of the smallest body; so many pixels must exceed the kind's level
-MIN_PART = 0.05  # of the usual body; raising it drops more bedding, and smaller animals
-MIN_FAINT_PART = 0.3  # the same for a fainter kind, which the shadows of the others resemble
+MIN_SIZE = 0.25  # of the usual body, for another one; lowering it takes bedding for animals
+MIN_FAINT_PART = 0.3  # `MIN_PART` for a fainter kind, which the shadows of the others resemble
 MAX_HOLES = 0.2  # of the usual body; raising it fills more glints, and floor between animals
 LIMB_LEVEL = 0.15  # of a kind's level; raising it drops faint tails, and loose bedding
 LIMB_WIDTH = 0.25  # in square roots of the usual body; anything wider and faint is a shadow
@@ -32,6 +32,7 @@ MIN_LIMB_WIDTH = 3  # pixels
 MAX_BLURRED = {DARK: 200, PALE: 800}
 MARGIN = 0.15  # around a body, where the floor is shaded, in square roots of the usual body
 MIN_MARGIN = 2  # pixels
+UPPER = 0.75  # the quantile that stands for a level of which a part is hidden or blurred
 FLOORS = np.arange(256)  # every brightness of a scene
 
 
@@ -45,6 +46,11 @@ class Kind(NamedTuple):
     coat: float = 0.0  # its brightness
     total: float = 0.0  # pixels of all such animals, when none hides
     is_part: bool = False  # whether it belongs to the animals of the first kind, as a hood does
+
+    @property
+    def limb_width(self) -> int:
+        """The odd number of pixels below which something is thin beside such an animal."""
+        return max(MIN_LIMB_WIDTH, round(LIMB_WIDTH * self.area**0.5) | 1)
 
     def lacks(self, pixels: int) -> bool:
         """Tell whether a frame with so many pixels of such animals lacks some."""
@@ -62,7 +68,7 @@ class Arena(NamedTuple):
     stabiliser: Stabiliser | None = None  # if the camera shakes
     clocks: Sequence[Clock] = ()
     lookalikes: int = 0  # things in the scene that resemble the animals, but never move
-    gap: int = 0  # the radius that joins the pieces of an animal behind bars
+    bars: Bars = NO_BARS
 
     def view(self, frame: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
         """Give a frame (H, W, 3) uint8 the scene's size, viewpoint and lighting.
@@ -87,7 +93,7 @@ class Arena(NamedTuple):
         """List those animals for each kind."""
         found: list[list[Blob]] = []
         for kind in self.kinds:
-            values = close_square(contrast(image, self.scene, kind.sign), self.gap)
+            values = contrast(image, self.scene, kind.sign)
             for earlier in () if kind.is_part else found:
                 values[self.around(earlier)] = 0
             found.append(self._find(values, kind, with_limbs, is_first=not found))
@@ -108,16 +114,18 @@ class Arena(NamedTuple):
         """The contrast from which something clearly differs from the scene."""
         return max(MIN_CONTRAST, MIN_CLEARANCE * self.noise)
 
+    @property
+    def smallest(self) -> Kind:
+        """The kind of the smallest animals."""
+        return min((kind for kind in self.kinds if not kind.is_part), key=lambda kind: kind.area)
+
     def would_show(self, floor: np.ndarray | float) -> np.ndarray:
         """Tell whether an animal of the first kind differs clearly from floors of a brightness."""
         kind = self.kinds[0]
         return np.greater(OUTLINE_LEVEL * _level_on(floor, kind.sign, kind.coat), self.clear_level)
 
     def is_thick(self, blob: Blob, scale: float = 1.0) -> bool:
-        """Tell whether a blob is thick enough for a body, in an image of a scale.
-
-        At a scale of 0, a body may have any size.
-        """
+        """Tell whether a blob is thick enough for a body, in an image of a scale."""
         kind = self.kinds[0]
         depth = blob.depth() / kind.depth
         return depth >= MIN_DEPTH * scale and blob.area / kind.area <= MAX_SLENDERNESS * depth**2
@@ -129,19 +137,21 @@ class Arena(NamedTuple):
         reflection in a grey wall. Such floors get a second look if the frame lacks animals, and
         none if it has too many.
         """
-        mask = values > self.outline_level(kind)
+        bridged = self.bars.bridge(values)
+        mask = bridged > self.outline_level(kind)
         pixels = int(np.count_nonzero(mask))
         if kind.lacks(pixels):
             outlines = np.maximum(self.noise, OUTLINE_LEVEL * self._lowered_levels())
-            mask = values > cv2.LUT(self.scene, outlines.astype(np.uint8))
+            mask = bridged > cv2.LUT(self.scene, outlines.astype(np.uint8))
         elif kind.total and pixels > (1 + TOLERANCE) * kind.total:
             mask &= (kind.sign * (kind.coat - FLOORS) > self.outline_level(kind))[self.scene]
         if with_limbs:
-            mask |= self._limbs(values, kind)
-        if with_limbs and kind.area < MAX_BLURRED[kind.sign]:
-            mask &= ~is_halo(values, kind.sign)
+            mask |= self._limbs(bridged, kind)
+        if with_limbs and self.smallest.area < MAX_BLURRED[kind.sign]:
+            mask &= ~is_halo(bridged, kind.sign)
         min_area = max(MIN_AREA, (MIN_PART if is_first else MIN_FAINT_PART) * kind.area)
         blobs = find_blobs(mask, min_area, MAX_HOLES * kind.area)
+        blobs = [blob for blob in blobs if not self._is_cable(blob, values, kind)]
 
         def has_core(blob: Blob, level: np.ndarray | float) -> bool:
             return bool(np.count_nonzero(blob.values(values) > level) >= MIN_CORE * min_area)
@@ -153,6 +163,15 @@ class Arena(NamedTuple):
         levels = self._lowered_levels()
         return [blob for blob in blobs if has_core(blob, levels[blob.values(self.scene)])]
 
+    def _is_cable(self, blob: Blob, values: np.ndarray, kind: Kind) -> bool:
+        """Tell whether a blob of a contrast (h, w) is thinner and more slender than any animal."""
+        body = self.smallest
+        if MIN_DEPTH * body.depth <= 1:  # nothing is thinner than a pixel
+            return False
+        depth = blob.depth() / body.depth
+        area = int(np.count_nonzero(blob.values(values) > self.outline_level(kind))) / body.area
+        return depth < MIN_DEPTH and area > MIN_DEPTH * MAX_SLENDERNESS * depth**2
+
     def _lowered_levels(self) -> np.ndarray:
         """List the first kind's level for a second look, on each of the `FLOORS`."""
         kind = self.kinds[0]
@@ -161,8 +180,8 @@ class Arena(NamedTuple):
 
     def _limbs(self, values: np.ndarray, kind: Kind) -> np.ndarray:
         """Find the thin structures (h, w) in a contrast, which may be fainter than a body."""
-        width = max(MIN_LIMB_WIDTH, round(LIMB_WIDTH * kind.area**0.5) | 1)
-        thin = cv2.morphologyEx(values, cv2.MORPH_TOPHAT, np.ones((width, width), np.uint8))
+        square = np.ones((kind.limb_width,) * 2, np.uint8)
+        thin = cv2.morphologyEx(values, cv2.MORPH_TOPHAT, square)
         level = int(max(self.noise, LIMB_LEVEL * kind.level))
         return (thin > level) & (thin > self.unrest)
 

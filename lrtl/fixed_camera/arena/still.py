@@ -9,9 +9,9 @@ import math
 import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.blobs import Blob
 from lrtl.fixed_camera.arena.light import DARK, UNITS, contrast, median_of
 from lrtl.fixed_camera.arena.model import MIN_MARGIN, Arena
+from lrtl.masks.blobs import Blob
 
 FLOOR_WIDTH = 1.3  # in square roots of an animal's area; anything narrower is lifted off the floor
 BODY_SIZES = 0.4, 3.0  # of the usual animal

@@ -10,7 +10,7 @@ import numpy as np
 from lrtl.fixed_camera.arena.clocks import cover, find_clocks
 from lrtl.fixed_camera.arena.evidence import FEW_SAMPLES, measure_flaws, measure_main_flaws
 from lrtl.fixed_camera.arena.fitting import fit_arenas, refit_scene
-from lrtl.fixed_camera.arena.kinds import with_all_kinds
+from lrtl.fixed_camera.arena.kinds import with_all_kinds, with_small_kind
 from lrtl.fixed_camera.arena.light import DARK, in_one_light, log_light, to_grey
 from lrtl.fixed_camera.arena.model import Arena
 from lrtl.fixed_camera.arena.shake import aligned, stabiliser_if_shaking
@@ -24,7 +24,7 @@ MAX_AREA = 2 * 1080 * 1920  # pixels of an arena's model
 PICTURE_AREA = 360 * 640  # pixels at which the samples keep their colours
 MAX_SAMPLE_PIXELS = SAMPLES * 1080 * 1920  # bounds the memory; larger frames give fewer samples
 UNLIKELIER = 1.2  # the flaw of the second sign; lowering it takes half of a car for an animal
-BODY_PIXELS = 2000  # to which a larger animal is reduced; raising it keeps finer legs and tails
+BODY_PIXELS = 2000  # to which the smallest kind is reduced; raising it keeps finer legs and tails
 
 
 @dataclass
@@ -45,7 +45,7 @@ class Fit:
     def arena(self) -> Arena:
         """The model with all kinds of animals."""
         if not self.is_likelier:  # it would only take the other's animals for a further kind
-            return self.first_kind
+            return with_small_kind(self.first_kind, self.samples) or self.first_kind
         return with_all_kinds(self.first_kind, self.samples)
 
     def flaws(self) -> Iterator[tuple[str, float]]:
@@ -84,12 +84,14 @@ def fit_candidates(
         pictures = [aligned(one, one, stabiliser) for one in pictures]
 
     few = [greys[n] for n in spread_over(len(greys), FEW_SAMPLES)]
-    rough = next(fit_arenas(in_one_light([log_light(one, one.shape) for one in few])), None)
+    few = in_one_light([log_light(one, one.shape) for one in few])
+    rough = next(fit_arenas(few), None)
     body = rough.kinds[0].area if rough else 0
     if body > max_body * area:
         return
-    if body > BODY_PIXELS:
-        area = round(area * BODY_PIXELS / body)
+    if rough and body > BODY_PIXELS:
+        smallest = (with_small_kind(rough, few) or rough).smallest.area
+        area = round(area * min(1, BODY_PIXELS / smallest))
     samples = in_one_light([log_light(one, reduced_size(size, area)) for one in greys])
     del greys, few
     for rank, arena in enumerate(fit_arenas(samples)):

@@ -42,6 +42,7 @@ class Bodies(NamedTuple):
     contrast: float = 1.0
     is_upright: bool = False
     coats: np.ndarray = NO_COATS  # (K, 3) the colours of individuals with much less contrast
+    largest: float = np.inf  # pixels beyond which a region is something else, such as a person
 
     def expected(self, points: np.ndarray) -> np.ndarray:
         """Give the area of one individual at the lowest row of each set of points (B, n)."""
@@ -60,6 +61,7 @@ class Bodies(NamedTuple):
         if not self.level:
             return pixels.regions
         is_body = pixels.levels > self.level
+        is_body |= (np.bincount(pixels.regions) > self.largest)[pixels.regions]
         if len(self.coats):  # a faint animal does not reach the level of one that it touches
             colours = patch.colours_at(np.arange(len(is_body)), len(is_body))
             is_body |= self.thick(pixels, self.has_coat(colours))
@@ -80,7 +82,8 @@ class Bodies(NamedTuple):
         least = np.maximum(MIN_PIECE * self.expected(lowest), MIN_PIECE_PIXELS)
         kept = areas >= np.minimum(largest[regions], least)
         frame_area = patch.size[0] * patch.size[1]
-        kept &= region_areas[regions] >= min_area(smallest, region_areas, frame_area)
+        speck = np.minimum(min_area(smallest, region_areas, frame_area), least)
+        kept &= region_areas[regions] >= speck
 
         regions = regions[kept]
         samples = order[starts[kept, None] + (FRACTIONS * areas[kept, None]).astype(int)]

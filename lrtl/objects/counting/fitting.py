@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from lrtl.masks.bars import MIN_PIECES, gap_radius
 from lrtl.objects.counting.bodies import COAT_TOLERANCE, MIN_PIECE, Blobs, Bodies
 from lrtl.objects.counting.patches import LEVELS, Patch
 
@@ -11,6 +12,8 @@ from lrtl.objects.counting.patches import LEVELS, Patch
 SIZE_SPREAD = 0.25
 SIZE_OFFSETS = np.arange(-0.6, 0.3, 0.1)  # from the median of that logarithm, which are tried
 SLOPES = np.arange(0, 2.6, 0.25)  # growths of it from the far rows to the near ones, likewise
+MAX_STRETCH = 0.9  # from 0 for a disc to 1 for a line; raising it takes a cable for animals
+MINOR = 1 / 3  # of a usual blob; anything smaller has no say in its size
 # Share of the blobs that a slope must explain in addition. Raising it denies more perspective.
 SLOPE_COST = 0.08
 # Sides that the rows must span for lying bodies to have a slope. Raising it does the same.
@@ -47,18 +50,72 @@ def fit_bodies(patches: Sequence[Patch], count: int) -> Bodies:
     """
     if not patches:
         return Bodies()
-    whole = [Bodies().find(patch) for patch in patches]
+    largest = _largest_individual([Bodies().find(patch) for patch in patches])
+    whole = [_without_large(Bodies(largest=largest), patch) for patch in patches]
     count = count or (2 if _is_unlike_pair(whole) else 0)
     fits = []
     for level in range(len(LEVELS)):
-        frames = [Bodies(level).find(patch) for patch in patches] if level else whole
+        uncut = Bodies(level, largest=largest)
+        frames = [_without_large(uncut, patch) for patch in patches] if level else whole
+        if _count(frames) > MIN_PIECES * _count(whole) and _is_sliced(uncut, patches):
+            break
         complete = [blobs for blobs in frames if len(_distinct(blobs)) == count]
         if len(complete) > MIN_COMPLETE * len(frames):
             frames = complete
         fits.append(_fit_level(level, frames))
     fits = [fit for fit in fits if not fit[1].is_upright or fit[1].level <= MAX_UPRIGHT_LEVEL]
-    bodies = max(fits, key=lambda fit: fit[0])[1]
+    bodies = max(fits, key=lambda fit: fit[0])[1]._replace(largest=largest)
     return bodies if bodies.is_upright else bodies._replace(coats=_fit_coats(bodies, patches))
+
+
+def _largest_individual(frames: Sequence[Blobs]) -> float:
+    """Give the area above which a blob is something else, such as a person beside a maze.
+
+    That is infinite, unless as many far smaller blobs keep apart from it and move. Their total
+    area must be steady, unlike that of people who pass in front of a lorry.
+    """
+    areas = np.concatenate([blobs.areas for blobs in frames])
+    usual = _quantile(areas, areas, 0.5)
+    small_areas, totals, places = [], [], []
+    for blobs in frames:
+        is_small = blobs.areas < MINOR * usual
+        centres = blobs.points.mean(1)
+        is_near = np.abs(centres - centres[:, None]) < np.sqrt(blobs.areas)
+        spokes = blobs.points - centres[:, None]
+        stretches = np.abs(np.square(spokes).sum(1)) / np.square(np.abs(spokes)).sum(1).clip(1)
+        is_lone = is_small & (stretches < MAX_STRETCH) & ~is_near[:, ~is_small].any(1)
+        if is_lone.sum() >= max(np.sum(~is_small), 1):
+            largest = np.argmax(blobs.areas * is_lone)
+            small_areas.append(blobs.areas[largest])
+            totals.append(blobs.areas[is_small].sum())
+            places.append(centres[largest])
+    if 2 * len(places) <= len(frames):
+        return np.inf
+    small = np.median(small_areas)
+    is_steady = np.median(np.abs(np.log(totals / np.median(totals)))) < SIZE_SPREAD
+    moves = np.std(places) > small**0.5
+    return (small * usual) ** 0.5 if is_steady and moves else np.inf
+
+
+def _without_large(bodies: Bodies, patch: Patch) -> Blobs:
+    """Find the bodies of a frame up to `Bodies.largest`, or else its smallest."""
+    blobs = bodies.find(patch)
+    is_kept = blobs.areas <= max(bodies.largest, blobs.areas.min())
+    return Blobs(*(field[is_kept] for field in blobs))
+
+
+def _count(frames: Sequence[Blobs]) -> int:
+    return sum(len(blobs.areas) for blobs in frames)
+
+
+def _is_sliced(bodies: Bodies, patches: Sequence[Patch]) -> bool:
+    """Tell whether the bodies of some frames break at the bars of a lid, which stay in place."""
+    masks = []
+    for patch in patches:
+        pixels = patch.pixels()
+        masks.append(mask := np.zeros(patch.size, bool))
+        mask[pixels.rows, pixels.columns] = bodies.cut(patch, pixels) > 0
+    return gap_radius(masks) > 0
 
 
 def _distinct(blobs: Blobs) -> np.ndarray:
@@ -87,7 +144,7 @@ def _fit_level(level: int, frames: Sequence[Blobs]) -> tuple[float, Bodies]:
     blobs = Blobs(*map(np.concatenate, zip(*frames, strict=True)))
     contrast = _quantile(blobs.contrasts, blobs.areas * blobs.contrasts, 0.5)
     weights = blobs.areas * (blobs.contrasts / contrast).clip(max=1) ** 2
-    is_large = weights > _quantile(weights, weights, 0.25) / 3
+    is_large = weights > MINOR * _quantile(weights, weights, 0.25)
     is_tall = blobs.points.imag.std(1) > MIN_TALLNESS * blobs.points.real.std(1)
     is_upright = bool(np.average(is_tall, weights=weights) > MIN_UPRIGHT)
 

@@ -66,13 +66,17 @@ def random_arena(seed):
     across = (rows, columns)[later.integers(2)] + later.integers(pitch)
     bars, metal = across % pitch < later.integers(1, pitch // 4 + 1), later.integers(256)
 
+    if later.random() < 0.25:  # a single wire across the residents' paths
+        bars &= np.abs(across - PLACES[0][1]) < pitch / 2
+    cable = residents[0].colour if later.random() < 0.5 else int(later.integers(256))
+
     def over(frame, time):
         t = round(time * (FRAMES - 1))
         if has_visitor and t in bodies[-1]:
             frame[bodies[-1][t]] = visitor.colour
         if has_cable:
             head = np.rint(residents[0].pose(time)[0]).astype(int).tolist()
-            cv2.line(frame, head, (0, 100), (residents[0].colour,) * 3)
+            cv2.line(frame, head, (0, 100), (cable,) * 3)
         if has_bars:
             frame[bars] = metal
         if has_lamp and switch <= t < switch + VISIT:

@@ -5,8 +5,8 @@ import numpy as np
 import pytest
 
 from lrtl.fixed_camera import choice
-from lrtl.fixed_camera.arena.blobs import find_blobs
 from lrtl.fixed_camera.arena.clocks import find_clocks
+from lrtl.masks.blobs import find_blobs
 from tests.fixed_camera.arena.helpers import (
     PAIR,
     SIZE,
@@ -82,6 +82,41 @@ def test_an_animal_behind_bars_is_whole(metal, axis):
     frames, truth = film([LONE._replace(length=14)], over=lid)
     masks = segment(frames)
     assert blob_counts(masks) == {1} and worst_iou(masks, truth) > GOOD
+
+
+@pytest.mark.parametrize("metal", [30, 250])
+def test_an_animal_is_whole_across_a_single_rail(metal):
+    def rail(frame, _time):
+        frame[59:62] = metal
+
+    frames, _ = film([LONE._replace(length=20, radius=30)], over=rail)
+    assert blob_counts(segment(frames)) == {1}
+
+
+def test_a_long_pale_cable_does_not_make_the_animals_pale():
+    def cable(frame, time):
+        cv2.line(frame, (0, 112 + round(6 * np.sin(9 * time))), (159, 114), (250,) * 3)
+        cv2.line(frame, (0, 8 + round(6 * np.cos(9 * time))), (159, 4), (250,) * 3)
+
+    frames, truth = film([LONE], floor(100), under=cable)
+    assert survey(frames).record["chosen"] == "dark animals"
+    assert worst_iou(segment(frames), truth) > GOOD
+
+
+def test_a_loose_cable_is_no_animal():
+    def cable(frame, time):
+        row = 112 + round(5 * np.sin(9 * time))
+        cv2.line(frame, (20, row), (70, row), (30,) * 3, 2)
+
+    frames, _ = film([LONE._replace(length=16, radius=25)], under=cable)
+    assert blob_counts(segment(frames)) == {1}
+
+
+def test_a_large_mover_does_not_reduce_the_frames_of_a_small_animal():
+    small, large = Animal((45, 150), length=5), Animal((330, 150), length=90, radius=55)
+    frames, truth = film([small, large], floor(size=(300, 480)), count=24)
+    assert survey(frames).arena.scene.shape == (300, 480)
+    assert worst_iou(segment(frames)[..., :100], truth[..., :100]) > GOOD
 
 
 def test_animals_that_keep_their_distance_are_not_joined_as_if_behind_bars():

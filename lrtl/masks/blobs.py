@@ -6,11 +6,10 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.light import DARK
-
+MIN_AREA = 3  # pixels of a body
+MIN_PART = 0.05  # of the usual body; raising it drops more bedding, and smaller animals
 RING_GAP = 2  # pixels between a blob and the ring around it, which its blurred edge takes up
-RING_WIDTH = 0.3  # in square roots of the blob's area
-MIN_RING_WIDTH = 2  # pixels
+RING_WIDTH = 0.3  # in square roots of the blob's area, and at least that gap
 
 
 class Blob(NamedTuple):
@@ -35,7 +34,7 @@ class Blob(NamedTuple):
 
     def paint(self, scene: np.ndarray, image: np.ndarray, sign: int) -> None:
         """Copy the blob from an image into a scene, where that changes the scene by a sign."""
-        extreme = np.minimum if sign == DARK else np.maximum
+        extreme = np.minimum if sign < 0 else np.maximum
         scene[self.box][self.inside] = extreme(self.values(scene), self.values(image))
 
     def grown(self, radius: int, size: tuple[int, ...]) -> Blob:
@@ -65,7 +64,7 @@ class Blob(NamedTuple):
     def prominence(self, *images: np.ndarray) -> list[float]:
         """Measure by how much the blob is paler than the ring around it, in each image (h, w)."""
         size = images[0].shape
-        ring = self.ring(max(MIN_RING_WIDTH, round(RING_WIDTH * self.area**0.5)), size)
+        ring = self.ring(max(RING_GAP, round(RING_WIDTH * self.area**0.5)), size)
         return [self.mean(one) - ring.mean(one) for one in images]
 
 
@@ -117,6 +116,13 @@ def usual_area(blobs: Iterable[Blob]) -> float:
     """Return the area of the blob that holds the median pixel, or 0 without blobs."""
     areas = [blob.area for blob in blobs] or [0]
     return float(np.quantile(areas, 0.5, weights=np.maximum(areas, 1), method="inverted_cdf"))
+
+
+def usual_blob(blobs: Iterable[Blob]) -> Blob:
+    """Return that blob, given at least one."""
+    blobs = [*blobs]
+    area = usual_area(blobs)
+    return next(blob for blob in blobs if blob.area == area)
 
 
 def total_area(blobs: Iterable[Blob]) -> int:
