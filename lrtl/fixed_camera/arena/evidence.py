@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.bars import line_contrast, with_blur
-from lrtl.fixed_camera.arena.changes import find_changes
+from lrtl.fixed_camera.arena.changes import CLEARLY, find_changes
 from lrtl.fixed_camera.arena.light import PALE, contrast, in_one_light, log_light, median_of
 from lrtl.fixed_camera.arena.model import FLOORS, MIN_CLEARANCE, MIN_SIZE, Arena
 from lrtl.fixed_camera.arena.visitors import find_bodies, find_visitors, is_body
@@ -57,12 +57,21 @@ def measure_flaws(
         return
     strictness = np.interp(_upright_fraction(in_view), (0.5, 1), (1, UPRIGHT_FACTOR))
     unit = strictness * UNSTEADINESS + OUTLINE_ERROR / kind.area**0.5
-    yield "unsteady area", _unsteadiness_by_kind(plain, samples, in_view) / unit
+    unsteady = _unsteadiness_by_kind(plain, samples, in_view)
+    # A faint resident may be found as a visitor. It counts if it clearly steadies the area.
+    completed = [
+        own + find_visitors(plain, one, own) for one, own in zip(samples, found, strict=True)
+    ]
+    with_visitors = _unsteadiness_of_residents(completed, arena.scene.shape)
+    if CLEARLY * with_visitors < unsteady:
+        found, unsteady = completed, with_visitors
+    yield "unsteady area", unsteady / unit
     step = max(1, len(samples) // FEW_SAMPLES)
     yield "mottling", _mottling(arena, samples[::step]) / MOTTLING
     yield "missed companion", _missed_pale(arena, samples[::step]) / ABSENCE
     usual = np.median([*map(total_area, in_view)])
-    yield "missed motion", _missed_area(arena, samples[::step], pictures[::step]) / (MISSED * usual)
+    missed = _missed_area(arena, samples[::step], pictures[::step], found[::step])
+    yield "missed motion", missed / (MISSED * usual)
 
 
 def measure_clutter(arena: Arena, samples: np.ndarray) -> float:
@@ -86,13 +95,19 @@ def measure_clutter(arena: Arena, samples: np.ndarray) -> float:
 
 
 def _unsteadiness_by_kind(arena: Arena, samples: np.ndarray, in_view: list[list[Blob]]) -> float:
-    """Measure the `unsteadiness` of all animals, or of the first kind if others come and go."""
+    """Measure the `unsteadiness` of all animals, or of the residents if others come and go."""
     size = arena.scene.shape
-    further = [kind for kind in arena.kinds[1:] if not kind.is_part]
-    if not further:
-        return unsteadiness(in_view, size)
-    first = [blobs for one in samples if (blobs := arena.by_kind(one)[0])]
-    return min(unsteadiness(found, size) for found in (in_view, first) if found)
+    choices = [in_view]
+    if any(not kind.is_part for kind in arena.kinds[1:]):
+        choices.append([blobs for one in samples if (blobs := arena.by_kind(one)[0])])
+    return min(_unsteadiness_of_residents(found, size) for found in choices if found)
+
+
+def _unsteadiness_of_residents(found: list[list[Blob]], size: tuple[int, ...]) -> float:
+    """Measure the `unsteadiness` of some blobs, or of their usual number if that is far less."""
+    usual = int(np.median([*map(len, found)]))
+    residents = [sorted(blobs, key=lambda one: -one.area)[:usual] for blobs in found]
+    return min(unsteadiness(found, size), CLEARLY * unsteadiness(residents, size))
 
 
 def unsteadiness(found: Sequence[list[Blob]], size: tuple[int, ...]) -> float:
@@ -186,7 +201,9 @@ def _missed_pale(arena: Arena, samples: np.ndarray) -> float:
     return len(missed) / len(samples)
 
 
-def _missed_area(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]) -> float:
+def _missed_area(
+    arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray], found: list[list[Blob]]
+) -> float:
     """Count the pixels of a usual sample in which a body of some colour moves beside the animals.
 
     What is also in the sample before or after it is a lamp or a change of the scene. What is away
@@ -199,7 +216,7 @@ def _missed_area(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarra
         return resize_by_halving(255 * arena.around(blobs).view(np.uint8), size) > 0
 
     animals = [arena.animals(one, with_limbs=True) for one in samples]
-    covered = np.stack([*map(drawn, animals)])
+    covered = np.stack([drawn(one + other) for one, other in zip(animals, found, strict=True)])
     changes = np.zeros(covered.shape, np.uint8)
     steps = np.zeros_like(changes[1:])
     for channel in range(3):

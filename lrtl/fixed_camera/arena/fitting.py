@@ -9,6 +9,7 @@ from lrtl.fixed_camera.arena.bars import Bars, line_contrast, with_blur
 from lrtl.fixed_camera.arena.changes import Change, find_changes, uncover
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, median_of
 from lrtl.fixed_camera.arena.model import (
+    CORE_LEVEL,
     MIN_CONTRAST,
     MIN_DEPTH,
     MIN_SIZE,
@@ -85,7 +86,12 @@ def _fit_kind(
     samples: np.ndarray, scene: np.ndarray, sign: int, noise: float, bars: Bars
 ) -> Arena | None:
     """Measure the animals of a sign, if the samples show any."""
-    level = _level([contrast(one, scene, sign) for one in samples], noise)
+    contrasts = [contrast(one, scene, sign) for one in samples]
+    level = _level(contrasts, noise)
+    # A floor on which the animals stand out more must not set a level that most samples lack.
+    peaks = [one.max() for one in contrasts if one.max() > OUTLINE_LEVEL * level]
+    if peaks and (faint_peak := np.quantile(peaks, 1 - UPPER)) < level:
+        level = max(CORE_LEVEL * float(faint_peak), MIN_LEVEL * noise)
     unsized = Arena(scene, (Kind(sign, level, area=0),), noise, np.zeros_like(scene), bars=bars)
     by_sample = [unsized.animals(one) for one in samples]
     found = [(blob, image) for own, image in zip(by_sample, samples, strict=True) for blob in own]

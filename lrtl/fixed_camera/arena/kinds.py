@@ -1,9 +1,11 @@
 """Find what differs in contrast from the usual animal: a white mouse, or the hood of a rat."""
 
+from itertools import chain
+
 import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.changes import Change, find_changes, uncover
+from lrtl.fixed_camera.arena.changes import CLEARLY, Change, find_changes, uncover
 from lrtl.fixed_camera.arena.evidence import unsteadiness
 from lrtl.fixed_camera.arena.fitting import MIN_LEVEL, near_animals, refit_scene
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast
@@ -100,11 +102,17 @@ def _with_kind(
     vacated = (one for one in changes if one.sign != sign and one.has_left(level))
     scene = uncover(arena.scene, samples, vacated)
     extended = arena._replace(scene=scene, kinds=(*arena.kinds, kind))
-    added = [extended.by_kind(one)[-1] for one in samples]
+    found = [extended.by_kind(one) for one in samples]
+    added = [kinds[-1] for kinds in found]
     if sign != arena.kinds[0].sign:  # it is no reflection, so it may come and go
         added = [blobs for blobs in added if blobs]
-    is_steady = added and unsteadiness(added, arena.scene.shape) < MAX_UNSTEADINESS
-    return extended if is_steady else None
+    size = arena.scene.shape
+    if added and unsteadiness(added, size) < MAX_UNSTEADINESS:
+        return extended
+    # On another floor, an earlier kind may find the same animal. Then only their sum is steady.
+    before = unsteadiness([[*chain(*kinds[:-1])] for kinds in found], size)
+    after = unsteadiness([[*chain(*kinds)] for kinds in found], size)
+    return extended if CLEARLY * after < min(before, MAX_UNSTEADINESS) else None
 
 
 def _with_companion(

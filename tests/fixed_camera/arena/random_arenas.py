@@ -11,7 +11,6 @@ import sys
 import cv2
 import numpy as np
 
-import lrtl
 from lrtl.fixed_camera.arena.light import LOGARITHM
 from lrtl.objects.centres import body_centre
 from tests.fixed_camera.arena.helpers import Animal, film, floor, masks_in, survey
@@ -25,7 +24,6 @@ LANE = 128  # the row of the visitor
 VISIT = 12  # frames
 PLAIN = 40  # percent of the light by which an animal in plain view differs from every floor
 MIN_FOUND = 0.95  # of an animal's frames
-MISSED = {3}  # seeds that the survey takes for no arena; their rows must be right all the same
 
 
 def plain_coat(random, floors):
@@ -93,12 +91,9 @@ def random_arena(seed):
 def failure(seed):
     """Say what is wrong with the rows of a seed's arena, or return None."""
     frames, bodies, movers = random_arena(seed)
-    if stretch := survey(frames):
-        objects = linked(masks_in(stretch, frames), frames)
-    elif seed in MISSED:
-        objects = lrtl.segment(frames, cores=1).objects
-    else:
+    if not (stretch := survey(frames)):
         return "it is no arena"
+    objects = linked(masks_in(stretch, frames), frames)
     centres = [
         [body_centre((ids == n).view(np.uint8)) for n in np.unique(ids[ids > 0])] for ids in objects
     ]

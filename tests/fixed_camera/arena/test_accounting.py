@@ -26,7 +26,7 @@ LONE = Animal((80, 60), radius=35, turn=6.2)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", [*range(12), 5000, 5004])  # the last two have pale cables
+@pytest.mark.parametrize("seed", [*range(12), 56, 5000, 5004, 7027, 7087, 7113, 7176])
 def test_every_animal_of_a_random_arena_has_a_row(seed):
     assert failure(seed) is None
 
