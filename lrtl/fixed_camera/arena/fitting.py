@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.bars import Bars, line_contrast, with_blur
+from lrtl.fixed_camera.arena.bars import NO_BARS, Bars, line_contrast, with_blur
 from lrtl.fixed_camera.arena.changes import Change, find_changes, uncover
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, median_of
 from lrtl.fixed_camera.arena.model import (
@@ -42,7 +42,7 @@ def fit_arenas(samples: np.ndarray) -> Iterator[Arena]:
     noise = max(MIN_NOISE, NOISE_FACTOR * float(usual))
     level = _level(differences, noise)
     outline = max(noise, OUTLINE_LEVEL * level)
-    bars = _find_bars(samples, median, outline)
+    bars = _find_bars(samples, median, (level, outline))
     changes = find_changes(samples, median, outline, bars=bars)
     if not changes:
         return
@@ -51,7 +51,7 @@ def fit_arenas(samples: np.ndarray) -> Iterator[Arena]:
     vacated = _vacated(others, usual_blob(one.blob for one in changes), outline, bool(bars.radius))
     scene = uncover(median, samples, vacated)
     if bars.radius:  # the gaps may have been those of a mover that the median shows
-        bars = _find_bars(samples, scene, outline)
+        bars = _find_bars(samples, scene, (level, outline))
     if arena := _fit_kind(samples, scene, likelier, noise, bars):
         yield arena
     # The changes of the likelier sign may be a cable, and the others the animal.
@@ -61,12 +61,19 @@ def fit_arenas(samples: np.ndarray) -> Iterator[Arena]:
             yield arena
 
 
-def _find_bars(samples: np.ndarray, scene: np.ndarray, level: float) -> Bars:
-    """Find bars by the gaps in what is darker or paler than a scene, by more than a level."""
-    changed = (
-        [contrast(one, scene, sign) > int(level) for one in samples] for sign in (DARK, PALE)
-    )
-    return Bars(max(map(gap_radius, changed)))
+def _find_bars(samples: np.ndarray, scene: np.ndarray, levels: tuple[float, float]) -> Bars:
+    """Find bars by the gaps in what is darker or paler than a scene, at the first level with any.
+
+    Blur closes thin gaps at the level of an outline. A faint animal lacks pieces at that of a core.
+    """
+    for level in levels:
+        radii = [
+            gap_radius([contrast(one, scene, sign) > int(level) for one in samples])
+            for sign in (DARK, PALE)
+        ]
+        if any(radii):
+            return Bars(max(radii))
+    return NO_BARS
 
 
 def _vacated(others: list[Change], usual: Blob, level: float, has_bars: bool) -> Iterator[Change]:
@@ -86,12 +93,7 @@ def _fit_kind(
     samples: np.ndarray, scene: np.ndarray, sign: int, noise: float, bars: Bars
 ) -> Arena | None:
     """Measure the animals of a sign, if the samples show any."""
-    contrasts = [contrast(one, scene, sign) for one in samples]
-    level = _level(contrasts, noise)
-    # A floor on which the animals stand out more must not set a level that most samples lack.
-    peaks = [one.max() for one in contrasts if one.max() > OUTLINE_LEVEL * level]
-    if peaks and (faint_peak := np.quantile(peaks, 1 - UPPER)) < level:
-        level = max(CORE_LEVEL * float(faint_peak), MIN_LEVEL * noise)
+    level = _level([contrast(one, scene, sign) for one in samples], noise)
     unsized = Arena(scene, (Kind(sign, level, area=0),), noise, np.zeros_like(scene), bars=bars)
     by_sample = [unsized.animals(one) for one in samples]
     found = [(blob, image) for own, image in zip(by_sample, samples, strict=True) for blob in own]
@@ -153,9 +155,13 @@ def near_animals(arena: Arena, animals: list[Blob], area: float) -> np.ndarray:
 def _level(contrasts: Sequence[np.ndarray], noise: float) -> float:
     """Find the contrast that parts animals from shadows, by Otsu's method on each pixel's peak."""
     peaks = np.max(contrasts, 0)
-    usual_peak = np.median([one.max() for one in contrasts])
-    changed = peaks[peaks > max(noise, FAINTEST * usual_peak)]
+    by_sample = np.array([one.max() for one in contrasts])
+    changed = peaks[peaks > max(noise, FAINTEST * np.median(by_sample))]
     level = cv2.threshold(changed, 0, 255, cv2.THRESH_OTSU)[0] if len(changed) else 0
+    # A visitor or a floor of more contrast must not set a level that the animals often lack.
+    with_animals = by_sample[by_sample > OUTLINE_LEVEL * level / 2]
+    if len(with_animals) and (faint := float(np.quantile(with_animals, 1 - UPPER))) < level:
+        level = CORE_LEVEL * faint
     return max(level, MIN_LEVEL * noise)
 
 

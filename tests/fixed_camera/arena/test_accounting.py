@@ -84,6 +84,20 @@ def test_an_animal_behind_bars_is_whole(metal, axis):
     assert blob_counts(masks) == {1} and worst_iou(masks, truth) > GOOD
 
 
+def test_a_white_animal_with_a_shadow_is_whole_under_black_bars():
+    rat, size = Animal((160, 120), 225, length=40, radius=65), (240, 320)
+
+    def shadow(frame, time):
+        frame[np.roll(rat.body(time, size), (5, 4), (0, 1))] *= 0.72
+
+    def lid(frame, _time):
+        frame[:, np.arange(size[1]) % 12 < 3] = 22
+
+    frames, truth = film([rat], floor(165, 4, size), under=shadow, over=lid)
+    masks = segment(frames)
+    assert blob_counts(masks) == {1} and worst_iou(masks, truth) > GOOD
+
+
 @pytest.mark.parametrize("metal", [30, 250])
 def test_an_animal_is_whole_across_a_single_rail(metal):
     def rail(frame, _time):
