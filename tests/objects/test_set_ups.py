@@ -306,3 +306,13 @@ def test_a_mesh_does_not_cut_an_animal_into_bodies():
         linker.add(truth > 0, NO_POINTS, fixed_camera=True, frame=frame)
     objects = np.asarray(linker.objects())
     assert objects.max() == 1 and objects.any((1, 2)).all()
+
+
+def test_tiny_animals_keep_their_rows_while_a_hand_is_in_view():
+    linker = new_linker()
+    for t in range(40):
+        hand = (600, 300 + 3 * t, (90, 60)) if 15 <= t < 30 else None
+        flies = [(50 + 3 * t, row, (4, 2)) for row in (50, 150)]
+        frame, truth = draw([*flies, hand], size=(600, 800))
+        linker.add(truth > 0, NO_POINTS, fixed_camera=True, frame=frame)
+    assert all(ids[50, 50 + 3 * t] for t, ids in enumerate(linker.objects()))

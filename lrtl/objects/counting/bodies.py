@@ -82,7 +82,9 @@ class Bodies(NamedTuple):
         least = np.maximum(MIN_PIECE * self.expected(lowest), MIN_PIECE_PIXELS)
         kept = areas >= np.minimum(largest[regions], least)
         frame_area = patch.size[0] * patch.size[1]
-        speck = np.minimum(min_area(smallest, region_areas, frame_area), least)
+        speck = min_area(smallest, region_areas, frame_area)
+        if not self.is_upright:  # a hand makes no specks of flies; distant people are specks
+            speck = np.minimum(speck, least)
         kept &= region_areas[regions] >= speck
 
         regions = regions[kept]
