@@ -13,7 +13,7 @@ import numpy as np
 from lrtl.fixed_camera.arena.bars import line_contrast, with_blur
 from lrtl.fixed_camera.arena.changes import CLEARLY, find_changes
 from lrtl.fixed_camera.arena.light import PALE, contrast, in_one_light, log_light, median_of
-from lrtl.fixed_camera.arena.model import FLOORS, MIN_CLEARANCE, MIN_SIZE, Arena
+from lrtl.fixed_camera.arena.model import FLOORS, MIN_CLEARANCE, MIN_SIZE, TOLERANCE, Arena
 from lrtl.fixed_camera.arena.visitors import find_bodies, find_visitors, is_body
 from lrtl.masks.blobs import MIN_AREA, MIN_PART, Blob, draw, find_blobs, total_area
 from lrtl.masks.pixels import quantile, resize_by_halving
@@ -68,6 +68,7 @@ def measure_flaws(
     yield "unsteady area", unsteady / unit
     step = max(1, len(samples) // FEW_SAMPLES)
     yield "mottling", _mottling(arena, samples[::step]) / MOTTLING
+    yield "ghosts", _ghosts(arena, samples[::step], found[::step]) / TOLERANCE
     yield "missed companion", _missed_pale(arena, samples[::step]) / ABSENCE
     usual = np.median([*map(total_area, in_view)])
     missed = _missed_area(arena, samples[::step], pictures[::step], found[::step])
@@ -183,6 +184,19 @@ def _away_from(blobs: list[Blob], pixels: np.ndarray) -> np.ndarray:
     distance = cv2.distanceTransform(outside.view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_3)
     right, down = (cv2.Sobel(distance, -1, dx, 1 - dx)[pixels] for dx in (1, 0))
     return np.exp(1j * np.arctan2(down, right))
+
+
+def _ghosts(arena: Arena, samples: np.ndarray, found: list[list[Blob]]) -> float:
+    """Measure the fraction of the found area that stands out in the scene, and not in its sample.
+
+    Such blobs are the spots of a texture, which an object of its mean brightness covers.
+    """
+    ghosts = 0
+    for image, blobs in zip(samples, found, strict=True):
+        for blob in blobs:
+            in_sample, in_scene = blob.prominence(image, arena.scene)
+            ghosts += blob.area * (abs(in_scene) > CLEARLY * abs(in_sample))
+    return ghosts / max(sum(map(total_area, found)), 1)
 
 
 def _missed_pale(arena: Arena, samples: np.ndarray) -> float:
