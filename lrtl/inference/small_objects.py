@@ -80,7 +80,7 @@ class SecondLook(Step):
             ]
             largest = MAX_AREA * part.frames[0][..., 0].size
             for t, mask in enumerate(islice(masks, len(part))):
-                if mask.interval and mask.interval.area > SPECK_PIXELS:  # it shows specks too
+                if mask.interval and mask.interval.area > SPECK_PIXELS:  # its model resolves specks
                     yield mask
                     continue
                 for look, results in looks:

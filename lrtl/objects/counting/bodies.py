@@ -83,7 +83,7 @@ class Bodies(NamedTuple):
         kept = areas >= np.minimum(largest[regions], least)
         frame_area = patch.size[0] * patch.size[1]
         speck = min_area(smallest, region_areas, frame_area)
-        if not self.is_upright:  # a hand makes no specks of flies; distant people are specks
+        if not self.is_upright:  # flies must keep their rows while a hand is in view
             speck = np.minimum(speck, least)
         kept &= region_areas[regions] >= speck
 

@@ -25,6 +25,7 @@ GOOD = 0.6  # IoU
 LONE = Animal((80, 60), radius=35, turn=6.2)
 
 
+# The further seeds have visitors, pale cables, or unlike coats on a darker band of floor.
 @pytest.mark.long
 @pytest.mark.parametrize("seed", [*range(12), 56, 5000, 5004, 7027, 7087, 7113, 7176])
 def test_every_animal_of_a_random_arena_has_a_row(seed):
