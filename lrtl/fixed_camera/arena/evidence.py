@@ -187,15 +187,17 @@ def _away_from(blobs: list[Blob], pixels: np.ndarray) -> np.ndarray:
 
 
 def _ghosts(arena: Arena, samples: np.ndarray, found: list[list[Blob]]) -> float:
-    """Measure the fraction of the found area that stands out in the scene, and not in its sample.
+    """Measure the fraction of the found area that stands out only in the scene, and faintly.
 
-    Such blobs are the spots of a texture, which an object of its mean brightness covers.
+    Such blobs are the spots of a texture, which an object of its mean brightness covers. The floor
+    under an animal stands out too if a dark wall is beside it, but by the animal's whole contrast.
     """
+    level = arena.outline_level(arena.kinds[0])
     ghosts = 0
     for image, blobs in zip(samples, found, strict=True):
         for blob in blobs:
             in_sample, in_scene = blob.prominence(image, arena.scene)
-            ghosts += blob.area * (abs(in_scene) > CLEARLY * abs(in_sample))
+            ghosts += blob.area * (CLEARLY * abs(in_sample) < abs(in_scene) < level)
     return ghosts / max(sum(map(total_area, found)), 1)
 
 
