@@ -71,7 +71,8 @@ def measure_flaws(
     yield "ghosts", _ghosts(arena, samples[::step], found[::step]) / TOLERANCE
     yield "missed companion", _missed_pale(arena, samples[::step]) / ABSENCE
     usual = np.median([*map(total_area, in_view)])
-    missed = _missed_area(arena, samples[::step], pictures[::step], found[::step])
+    with_echoes = arena._replace(kinds=(kind._replace(has_echoes=False), *arena.kinds[1:]))
+    missed = _missed_area(with_echoes, samples[::step], pictures[::step], found[::step])
     yield "missed motion", missed / (MISSED * usual)
 
 

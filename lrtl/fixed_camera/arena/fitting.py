@@ -6,20 +6,21 @@ import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.bars import NO_BARS, Bars, line_contrast, with_blur
-from lrtl.fixed_camera.arena.changes import Change, find_changes, uncover
-from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, median_of
+from lrtl.fixed_camera.arena.changes import CLEARLY, Change, find_changes, uncover
+from lrtl.fixed_camera.arena.light import DARK, MIN_CONTRAST, PALE, contrast, median_of
 from lrtl.fixed_camera.arena.model import (
     CORE_LEVEL,
-    MIN_CONTRAST,
+    MAX_BLURRED,
     MIN_DEPTH,
     MIN_SIZE,
     OUTLINE_LEVEL,
     UPPER,
     Arena,
     Kind,
+    near_animals,
 )
 from lrtl.masks.bars import gap_radius
-from lrtl.masks.blobs import Blob, draw, total_area, usual_area, usual_blob
+from lrtl.masks.blobs import MIN_PART, Blob, draw, total_area, usual_area, usual_blob
 from lrtl.masks.pixels import quantile
 from lrtl.media.spans import spread_over
 
@@ -29,7 +30,6 @@ NOISE_FACTOR = 4  # multiples of that quantile; raising it drops faint tails
 UNREST_FACTOR = 2  # the same for the quantile of a single pixel
 MIN_LEVEL = 1.5  # multiples of the noise that an animal's core exceeds
 FAINTEST = 0.15  # of a usual sample's largest contrast; less has no say in the animals' level
-MIN_DISTANCE = 1.0  # in square roots of a body's area; its shadow and its limbs lie closer
 RESTING_TIME = 0.25  # of the samples; an animal that rests so long keeps its tail
 MIN_MAJORITY = 2  # factor by which the changes of one sign cover more, if the animals seldom rest
 
@@ -96,17 +96,39 @@ def _fit_kind(
     level = _level([contrast(one, scene, sign) for one in samples], noise)
     unsized = Arena(scene, (Kind(sign, level, area=0),), noise, np.zeros_like(scene), bars=bars)
     by_sample = [unsized.animals(one) for one in samples]
+    if not any(by_sample):
+        return None
+    kind = _measure_kind(sign, level, by_sample, samples)
+    if _has_echoes(kind, by_sample, samples):
+        bare = [*map(kind.without_echoes, by_sample, samples, strict=True)]
+        kind = _measure_kind(sign, level, bare, samples)._replace(has_echoes=True)
+    return unsized._replace(kinds=(kind,), bars=bars if bars.radius else _visible_bars(scene, kind))
+
+
+def _measure_kind(
+    sign: int, level: float, by_sample: list[list[Blob]], samples: np.ndarray
+) -> Kind:
+    """Measure the usual animal among the blobs of each sample."""
     found = [(blob, image) for own, image in zip(by_sample, samples, strict=True) for blob in own]
     area = usual_area(blob for blob, _ in found)
-    if not area:
-        return None
     bodies = [(blob, image) for blob, image in found if blob.area >= area]
     bodies = [bodies[n] for n in spread_over(len(bodies), len(samples))]
     depth = np.median([blob.depth() for blob, _ in bodies])
     coat = np.median([np.median(blob.values(image)) for blob, image in bodies])
     total = np.quantile([*map(total_area, by_sample)], UPPER)
-    kind = Kind(sign, level, area, float(depth), float(coat), float(total))
-    return unsized._replace(kinds=(kind,), bars=bars if bars.radius else _visible_bars(scene, kind))
+    return Kind(sign, level, area, float(depth), float(coat), float(total))
+
+
+def _has_echoes(kind: Kind, by_sample: list[list[Blob]], samples: np.ndarray) -> bool:
+    """Tell whether dull blobs are common in the samples, and mostly lie beside an animal."""
+    if kind.area < MAX_BLURRED[kind.sign]:  # blur makes any smaller animal duller
+        return False
+    dull, echoes = [], []
+    for blobs, image in zip(by_sample, samples, strict=True):
+        dull.append(total_area(kind.part_by_coat(blobs, image)[1]))
+        echoes.append(total_area(blobs) - total_area(kind.without_echoes(blobs, image)))
+    is_common = np.quantile(echoes, UPPER) > MIN_PART * kind.area
+    return bool(is_common and sum(echoes) > CLEARLY * (sum(dull) - sum(echoes)))
 
 
 def _visible_bars(scene: np.ndarray, kind: Kind) -> Bars:
@@ -141,15 +163,8 @@ def _trails(arena: Arena, samples: np.ndarray, differences: np.ndarray) -> np.nd
     animals = arena.animals(samples[-1])
     earlier = draw(arena.animals(samples[-1 - int(RESTING_TIME * len(samples))]), size)
     resting = [blob for blob in animals if blob.values(earlier).mean() > 0.5]
-    near = arena.around(animals) | near_animals(arena, resting, arena.kinds[0].area)
+    near = arena.around(animals) | near_animals(resting, arena.kinds[0].area, size)
     return differences[-2:].min(0) * ~near
-
-
-def near_animals(arena: Arena, animals: list[Blob], area: float) -> np.ndarray:
-    """Draw some animals (h, w) bool, as far as the shadows and limbs of an area may reach."""
-    size = arena.scene.shape
-    distance = round(MIN_DISTANCE * area**0.5)
-    return draw((blob.grown(distance, size) for blob in animals), size)
 
 
 def _level(contrasts: Sequence[np.ndarray], noise: float) -> float:
@@ -160,8 +175,8 @@ def _level(contrasts: Sequence[np.ndarray], noise: float) -> float:
     level = cv2.threshold(changed, 0, 255, cv2.THRESH_OTSU)[0] if len(changed) else 0
     # A visitor or a floor of more contrast must not set a level that the animals often lack.
     with_animals = by_sample[by_sample > OUTLINE_LEVEL * level / 2]
-    if len(with_animals) and (faint := float(np.quantile(with_animals, 1 - UPPER))) < level:
-        level = CORE_LEVEL * faint
+    if len(with_animals):
+        level = min(level, CORE_LEVEL * float(np.quantile(with_animals, 1 - UPPER)))
     return max(level, MIN_LEVEL * noise)
 
 

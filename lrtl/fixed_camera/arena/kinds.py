@@ -7,13 +7,12 @@ import numpy as np
 
 from lrtl.fixed_camera.arena.changes import CLEARLY, Change, find_changes, uncover
 from lrtl.fixed_camera.arena.evidence import unsteadiness
-from lrtl.fixed_camera.arena.fitting import MIN_LEVEL, near_animals, refit_scene
-from lrtl.fixed_camera.arena.light import DARK, PALE, contrast
+from lrtl.fixed_camera.arena.fitting import MIN_LEVEL, refit_scene
+from lrtl.fixed_camera.arena.light import DARK, MIN_CONTRAST, PALE, contrast
 from lrtl.fixed_camera.arena.model import (
     CORE_LEVEL,
     MAX_BLURRED,
     MAX_SLENDERNESS,
-    MIN_CONTRAST,
     MIN_DEPTH,
     MIN_MARGIN,
     MIN_SIZE,
@@ -21,6 +20,7 @@ from lrtl.fixed_camera.arena.model import (
     UPPER,
     Arena,
     Kind,
+    near_animals,
 )
 from lrtl.fixed_camera.arena.visitors import MIN_VISITOR, is_body
 from lrtl.masks.blobs import MIN_AREA, Blob, draw, usual_blob
@@ -46,7 +46,7 @@ def _with_next_kind(arena: Arena, samples: np.ndarray) -> Arena | None:
     first = arena.kinds[0]
     animals = [arena.animals(one) for one in samples]
     min_area = max(MIN_AREA, MIN_SIZE * first.area)
-    near = np.stack([near_animals(arena, own, first.area) for own in animals])
+    near = np.stack([near_animals(own, first.area, arena.scene.shape) for own in animals])
     lone = _lone_changes(arena, samples, near, level, min_area)
     for sign in (-first.sign, first.sign):
         if extended := _with_kind(arena, samples, lone, sign, level):
@@ -76,7 +76,7 @@ def with_small_kind(arena: Arena, samples: np.ndarray) -> Arena | None:
     if max_area < MIN_VISITOR:
         return None
     large = [[blob for blob in arena.animals(one) if blob.area >= max_area] for one in samples]
-    near = np.stack([near_animals(arena, own, max_area) for own in large])
+    near = np.stack([near_animals(own, max_area, size) for own in large])
     changes = _lone_changes(arena, samples, near, arena.clear_level, MIN_VISITOR)
     changes = [one for one in changes if one.blob.area < max_area and _is_compact(one.blob)]
     bodies = [one for one in changes if one.has_come(arena.clear_level)]

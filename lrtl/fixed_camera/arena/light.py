@@ -14,6 +14,7 @@ DARK, PALE = -1, 1  # the sign of an animal's contrast with the scene
 BLACK_OFFSET = 24  # grey levels that are added first, because the darkest ones are mostly noise
 UNITS = 100  # in a factor of e, so that one unit is 1 % of the light
 LOGARITHM = np.round(UNITS * np.log(1 + np.arange(256) / BLACK_OFFSET)).astype(np.uint8)
+MIN_CONTRAST = 12  # units; lowering it takes the blocks of compression for animals
 SMOOTHING = 0.7  # pixels
 HALO = 0.35  # a pixel with less of the largest change of light nearby is outside a body
 LIGHT_CELLS = 36  # along each side of the grid on which the lighting is measured
@@ -45,10 +46,12 @@ def in_one_light(images: Sequence[np.ndarray]) -> np.ndarray:
 
 def relight(image: np.ndarray, scene: np.ndarray) -> np.ndarray:
     """Give an image (h, w) the lighting of a scene, which may differ smoothly across it."""
-    grid = LIGHT_CELLS, LIGHT_CELLS
-    seen = cv2.resize(image, grid, interpolation=cv2.INTER_NEAREST)
-    wanted = cv2.resize(scene, grid, interpolation=cv2.INTER_NEAREST)
-    change = cv2.addWeighted(wanted, 1, seen, -1, 128)
+    change = _change_of_light(image, scene)
+    overall = int(np.median(change)) - 128
+    # A dimmed lamp scales the grey levels. A mere shift would leave dark animals less contrast.
+    if abs(overall) > MIN_CONTRAST:
+        image = cv2.LUT(image, _scaling(overall))
+        change = _change_of_light(image, scene)
     # Mirrored borders keep an animal in a corner from outvoting the floor.
     margin = LIGHT_WINDOW // 2
     change = cv2.copyMakeBorder(change, margin, margin, margin, margin, cv2.BORDER_REFLECT)
@@ -56,6 +59,20 @@ def relight(image: np.ndarray, scene: np.ndarray) -> np.ndarray:
     if max(int(change.max()) - 128, 128 - int(change.min())) < MIN_RELIGHTING:
         return image
     return cv2.addWeighted(image, 1, cv2.resize(change, image.shape[::-1]), 1, -128)
+
+
+def _change_of_light(image: np.ndarray, scene: np.ndarray) -> np.ndarray:
+    """Measure by how much a scene is paler than an image (h, w), plus 128, on a coarse grid."""
+    grid = LIGHT_CELLS, LIGHT_CELLS
+    seen = cv2.resize(image, grid, interpolation=cv2.INTER_NEAREST)
+    wanted = cv2.resize(scene, grid, interpolation=cv2.INTER_NEAREST)
+    return cv2.addWeighted(wanted, 1, seen, -1, 128)
+
+
+def _scaling(units: int) -> np.ndarray:
+    """List each brightness (256,) uint8 after its grey level has grown by some units."""
+    greys = np.expm1(np.arange(256) / UNITS) * np.exp(units / UNITS)
+    return np.round(UNITS * np.log1p(greys)).clip(max=255).astype(np.uint8)
 
 
 def contrast(image: np.ndarray, scene: np.ndarray, sign: int) -> np.ndarray:

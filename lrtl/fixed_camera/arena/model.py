@@ -9,21 +9,28 @@ import numpy as np
 from lrtl.activity.camera import Stabiliser, to_reference
 from lrtl.fixed_camera.arena.bars import NO_BARS, Bars
 from lrtl.fixed_camera.arena.clocks import Clock, cover
-from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, is_halo, log_light, relight, to_grey
+from lrtl.fixed_camera.arena.light import (
+    DARK,
+    MIN_CONTRAST,
+    PALE,
+    contrast,
+    is_halo,
+    log_light,
+    relight,
+    to_grey,
+)
 from lrtl.fixed_camera.arena.shake import camera_motion
 from lrtl.masks.blobs import MIN_AREA, MIN_PART, Blob, draw, find_blobs, total_area
 from lrtl.masks.pixels import close
 
 OUTLINE_LEVEL = 0.6  # of a kind's level; raising it trims shadows, but breaks faint bodies
 CORE_LEVEL = 0.7  # of the contrast that a coat has with a floor; the core of a body exceeds it
-MIN_CONTRAST = 12  # units; lowering it takes the blocks of compression for animals
 MIN_CLEARANCE = 2.5  # multiples of the noise by which animals stand out; water and leaves have less
 MIN_DEPTH = 0.5  # of the usual body's; anything thinner is a cable, a tail or an edge
 MAX_SLENDERNESS = 3  # times its area over its depth squared; anything more slender is too
 TOLERANCE = 0.3  # by which the animals' area may differ from the usual one
 MIN_CORE = 0.5  # of the smallest body; so many pixels must exceed the kind's level
 MIN_SIZE = 0.25  # of the usual body, for another one; lowering it takes bedding for animals
-MIN_FAINT_PART = 0.3  # `MIN_PART` for a fainter kind, which the shadows of the others resemble
 MAX_HOLES = 0.2  # of the usual body; raising it fills more glints, and floor between animals
 LIMB_LEVEL = 0.15  # of a kind's level; raising it drops faint tails, and loose bedding
 LIMB_WIDTH = 0.25  # in square roots of the usual body; anything wider and faint is a shadow
@@ -32,6 +39,7 @@ MIN_LIMB_WIDTH = 3  # pixels
 MAX_BLURRED = {DARK: 200, PALE: 800}
 MARGIN = 0.15  # around a body, where the floor is shaded, in square roots of the usual body
 MIN_MARGIN = 2  # pixels
+MIN_DISTANCE = 1.0  # in square roots of a body's area; its shadow and its limbs lie closer
 UPPER = 0.75  # the quantile that stands for a level of which a part is hidden or blurred
 FLOORS = np.arange(256)  # every brightness of a scene
 
@@ -46,6 +54,7 @@ class Kind(NamedTuple):
     coat: float = 0.0  # its brightness
     total: float = 0.0  # pixels of all such animals, when none hides
     is_part: bool = False  # whether it belongs to the animals of the first kind, as a hood does
+    has_echoes: bool = False  # whether shadows or reflections beside them have as much contrast
 
     @property
     def limb_width(self) -> int:
@@ -55,6 +64,20 @@ class Kind(NamedTuple):
     def lacks(self, pixels: int) -> bool:
         """Tell whether a frame with so many pixels of such animals lacks some."""
         return pixels < self.total - TOLERANCE * (self.area * self.total) ** 0.5
+
+    def part_by_coat(self, blobs: list[Blob], image: np.ndarray) -> tuple[list[Blob], list[Blob]]:
+        """List an image's blobs that resemble its most distinct body, and the duller ones."""
+        coats = [(self.sign * np.median(one.values(image)), one) for one in blobs]
+        of_bodies = (coat for coat, one in coats if one.area >= MIN_SIZE * self.area)
+        least = max(of_bodies, default=-np.inf) - OUTLINE_LEVEL * self.level / 2
+        distinct = [one for coat, one in coats if coat >= least]
+        return distinct, [one for coat, one in coats if coat < least]
+
+    def without_echoes(self, blobs: list[Blob], image: np.ndarray) -> list[Blob]:
+        """Drop the dull blobs of an image (h, w) that lie beside a distinct one."""
+        distinct, dull = self.part_by_coat(blobs, image)
+        near = near_animals(distinct, self.area, image.shape)
+        return distinct + [one for one in dull if not one.values(near).any()]
 
 
 class Arena(NamedTuple):
@@ -96,7 +119,8 @@ class Arena(NamedTuple):
             values = contrast(image, self.scene, kind.sign)
             for earlier in () if kind.is_part else found:
                 values[self.around(earlier)] = 0
-            found.append(self._find(values, kind, with_limbs, is_first=not found))
+            blobs = self._find(values, kind, with_limbs, is_first=not found)
+            found.append(kind.without_echoes(blobs, image) if kind.has_echoes else blobs)
         return found
 
     def around(self, animals: list[Blob]) -> np.ndarray:
@@ -149,7 +173,8 @@ class Arena(NamedTuple):
             mask |= self._limbs(bridged, kind)
         if with_limbs and self.smallest.area < MAX_BLURRED[kind.sign]:
             mask &= ~is_halo(bridged, kind.sign)
-        min_area = max(MIN_AREA, (MIN_PART if is_first else MIN_FAINT_PART) * kind.area)
+        # The shadows of the first kind resemble small parts of a fainter one.
+        min_area = max(MIN_AREA, (MIN_PART if is_first else MIN_SIZE) * kind.area)
         blobs = find_blobs(mask, min_area, MAX_HOLES * kind.area)
         blobs = [blob for blob in blobs if not self._is_cable(blob, values, kind)]
 
@@ -184,6 +209,12 @@ class Arena(NamedTuple):
         thin = cv2.morphologyEx(values, cv2.MORPH_TOPHAT, square)
         level = int(max(self.noise, LIMB_LEVEL * kind.level))
         return (thin > level) & (thin > self.unrest)
+
+
+def near_animals(animals: list[Blob], area: float, size: tuple[int, ...]) -> np.ndarray:
+    """Draw some animals (h, w) bool, as far as the shadows and limbs of an area may reach."""
+    distance = round(MIN_DISTANCE * area**0.5)
+    return draw((blob.grown(distance, size) for blob in animals), size)
 
 
 def _level_on(floor: np.ndarray | float, sign: int, coat: float) -> np.ndarray:

@@ -4,9 +4,8 @@ import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.changes import Change
-from lrtl.fixed_camera.arena.fitting import MIN_DISTANCE
 from lrtl.fixed_camera.arena.light import DARK, PALE
-from lrtl.fixed_camera.arena.model import MIN_MARGIN, MIN_SIZE, Arena
+from lrtl.fixed_camera.arena.model import MIN_DISTANCE, MIN_MARGIN, MIN_SIZE, Arena
 from lrtl.masks.blobs import Blob, draw, find_blobs
 
 MIN_VISITOR = 20  # pixels; a single frame cannot tell anything smaller from noise

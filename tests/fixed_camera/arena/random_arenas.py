@@ -1,4 +1,4 @@
-"""Arenas with random floors, coats, visitors, lamps, clocks, cables, bars and a large mover.
+"""Arenas with random floors, coats, visitors, lamps, dusk, clocks, cables, bars and a large mover.
 
 python -m tests.fixed_camera.arena.random_arenas FIRST END
 
@@ -67,6 +67,8 @@ def random_arena(seed):
     if later.random() < 0.25:  # a single wire across the residents' paths
         bars &= np.abs(across - PLACES[0][1]) < pitch / 2
     cable = residents[0].colour if later.random() < 0.5 else int(later.integers(256))
+    dimming = later.uniform(0.3, 0.7) if later.random() < 0.2 else 1
+    dusk = later.integers(4, FRAMES - 4)
 
     def over(frame, time):
         t = round(time * (FRAMES - 1))
@@ -79,6 +81,8 @@ def random_arena(seed):
             frame[bars] = metal
         if has_lamp and switch <= t < switch + VISIT:
             frame *= glow
+        if t >= dusk:
+            frame *= dimming
         if has_clock:
             text = f"10:{t + 10:02d}"
             stamp = cv2.putText(np.zeros((18, 60, 3), np.uint8), text, (4, 14), 0, 0.5, (255,) * 3)

@@ -4,6 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
+from lrtl.fixed_camera.arena.clocks import find_clocks
 from lrtl.fixed_camera.arena.masks import ArenaMasks
 from lrtl.fixed_camera.arena.survey import BODY_PIXELS
 from tests.fixed_camera.arena.helpers import (
@@ -160,6 +161,46 @@ def test_a_clock_is_no_animal_and_hides_none(row):
     animals = [Animal((60, 90), colour=25), Animal((170, 90), colour=25)]
     frames, truth = film(animals, floor(70, 1, (180, 240)), over=stamp)
     assert worst_iou(segment(frames), truth) > GOOD
+
+
+@pytest.mark.parametrize("pitch", [6, 8])
+def test_the_glints_that_a_pacing_animal_shades_on_a_grid_floor_are_no_clock(pitch):
+    rows, columns = np.indices((200, 260))
+    glints = (rows > 172) & ((columns + rows) % pitch < pitch / 2)
+    places = 130 + 45 * np.sin(np.linspace(0, 25, 48))
+    greys = [np.where(glints, np.where(abs(columns - x) < 20, 75, 255), 160) for x in places]
+    assert find_clocks(np.uint8(greys)) == []
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_reflection_in_a_bright_floor_is_dropped_though_it_has_as_much_contrast(seed):
+    random = np.random.default_rng(seed)
+    length, coat, gap = random.integers([15, 20, 8], [20, 35, 14]).tolist()
+    ground = floor(140, 1, (200, 240), seed)
+    is_glossy = np.indices(ground.shape[:2])[1] > 120
+    ground[is_glossy] = 255
+    frames, truth = film([], ground)
+    for frame, body in zip(frames, truth, strict=True):
+        x, y = random.uniform([25, 20], [215, 140])
+        cv2.ellipse(body.view(np.uint8), ((x, y), (2 * length, length), 0), 1, cv2.FILLED)
+        frame[body] = coat
+        frame[np.roll(body, length + gap, 0) & is_glossy] = 2 * coat + 15
+    assert worst_iou(segment(frames), truth) > GOOD
+
+
+def test_a_duller_animal_is_kept_while_it_passes_another():
+    pair = [Animal((70, 100), 15, 17, 40), Animal((180, 100), 45, 17, 40, turn=-12)]
+    frames, truth = film(pair, floor(190, 1, (200, 240)))
+    assert worst_iou(segment(frames), truth) > GOOD
+
+
+def test_the_noise_of_a_dark_room_is_no_animal():
+    def switch_off(frame, time):
+        if time > 0.9:
+            frame[:] = 4
+
+    frames, _ = film(over=switch_off)
+    assert not segment(frames)[-4:].any()
 
 
 def test_an_animal_that_paces_along_the_top_edge_is_no_clock():
