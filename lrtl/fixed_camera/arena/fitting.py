@@ -77,7 +77,7 @@ def _find_bars(samples: np.ndarray, scene: np.ndarray, levels: tuple[float, floa
 
 
 def _vacated(others: list[Change], usual: Blob, level: float, has_bars: bool) -> Iterator[Change]:
-    """Yield those changes of the other sign that are places which an animal has left.
+    """Yield those changes of the other sign that show the floor under an animal or a faint trail.
 
     In a narrow arm of a maze, the evidence is unclear. Then the place must resemble a usual body,
     unlike a cable or a tail. Bars always blur the evidence.
@@ -85,7 +85,7 @@ def _vacated(others: list[Change], usual: Blob, level: float, has_bars: bool) ->
     depth = usual.depth()
     for one in others:
         is_body = one.blob.area >= MIN_SIZE * usual.area and one.blob.depth() >= MIN_DEPTH * depth
-        if one.has_left(level) or (is_body and not has_bars and not one.has_come(level)):
+        if one.has_left(level / 2) or (is_body and not has_bars and not one.has_come(level)):
             yield one
 
 

@@ -5,7 +5,10 @@ import numpy as np
 import pytest
 
 from lrtl.fixed_camera import choice
+from lrtl.fixed_camera.arena.changes import Change
 from lrtl.fixed_camera.arena.clocks import find_clocks
+from lrtl.fixed_camera.arena.fitting import _vacated
+from lrtl.fixed_camera.arena.light import PALE
 from lrtl.masks.blobs import find_blobs
 from tests.fixed_camera.arena.helpers import (
     PAIR,
@@ -169,6 +172,13 @@ def test_a_trail_is_no_tail():
 
     frames, truth = film([walker], floor(170, 1), count=120, under=mark)
     assert worst_iou(segment(frames), truth) > GOOD
+
+
+def test_a_faint_trail_is_taken_out_of_the_scene_and_a_pale_cable_is_not_put_in():
+    (line,), (body,) = (find_blobs(np.ones(size, bool), 1) for size in ((2, 30), (12, 24)))
+    trail = Change(0, line, PALE, in_sample=0, in_scene=15)
+    cable = Change(0, line, PALE, in_sample=15, in_scene=0)
+    assert [one.in_scene for one in _vacated([trail, cable], body, 18, has_bars=False)] == [15]
 
 
 def test_a_lamp_leaves_an_arena_one():
