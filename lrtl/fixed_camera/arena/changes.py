@@ -10,7 +10,7 @@ from lrtl.fixed_camera.arena.light import DARK, PALE, contrast
 from lrtl.fixed_camera.arena.model import MIN_MARGIN
 from lrtl.masks.blobs import MIN_AREA, MIN_PART, Blob, find_blobs, usual_area
 
-CLEARLY = 2  # factor by which a blob stands out more in one image than in the other
+CLEARLY = 2  # factor by which one piece of evidence must exceed another
 
 
 class Change(NamedTuple):

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.light import median_of
+from lrtl.fixed_camera.arena.light import in_one_light, median_of
 from lrtl.masks.blobs import find_blobs
 
 EDGE_BAND = 0.12  # of the height, at the top and at the bottom
@@ -52,6 +52,14 @@ def cover(image: np.ndarray, scene: np.ndarray, clocks: Sequence[Clock]) -> np.n
         columns = slice(int(max(clock.left, 0) * width), math.ceil(clock.right * width))
         covered[rows, columns] = scene[rows, columns]
     return covered
+
+
+def evened(images: Sequence[np.ndarray], clocks: Sequence[Clock]) -> np.ndarray:
+    """Give images (h, w) one lighting, and then the clocks of the first, and stack them."""
+    samples = in_one_light(images)
+    for sample in samples[1:] if clocks else ():
+        sample[:] = cover(sample, samples[0], clocks)
+    return samples
 
 
 def find_clocks(greys: Sequence[np.ndarray]) -> list[Clock]:

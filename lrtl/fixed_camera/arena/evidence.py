@@ -12,7 +12,8 @@ import numpy as np
 
 from lrtl.fixed_camera.arena.bars import line_contrast, with_blur
 from lrtl.fixed_camera.arena.changes import CLEARLY, find_changes
-from lrtl.fixed_camera.arena.light import PALE, contrast, in_one_light, log_light, median_of
+from lrtl.fixed_camera.arena.clocks import evened
+from lrtl.fixed_camera.arena.light import PALE, contrast, log_light, median_of
 from lrtl.fixed_camera.arena.model import FLOORS, MIN_CLEARANCE, MIN_SIZE, TOLERANCE, Arena
 from lrtl.fixed_camera.arena.visitors import find_bodies, find_visitors, is_body
 from lrtl.masks.blobs import MIN_AREA, MIN_PART, Blob, draw, find_blobs, total_area
@@ -238,7 +239,7 @@ def _missed_area(
     steps = np.zeros_like(changes[1:])
     for channel in range(3):
         planes = (cv2.extractChannel(one, channel) for one in pictures)
-        images = in_one_light([log_light(one, size) for one in planes])
+        images = evened([log_light(one, size) for one in planes], arena.clocks)
         scene = quantile(images, covered, 0.5)
         changes = np.maximum(changes, [cv2.absdiff(one, scene) for one in images])
         steps = np.maximum(steps, [cv2.absdiff(*pair) for pair in pairwise(images)])

@@ -7,10 +7,11 @@ import numpy as np
 
 from lrtl.fixed_camera.arena.bars import NO_BARS, Bars, line_contrast, with_blur
 from lrtl.fixed_camera.arena.changes import CLEARLY, Change, find_changes, uncover
-from lrtl.fixed_camera.arena.light import DARK, MIN_CONTRAST, PALE, contrast, median_of
+from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, median_of
 from lrtl.fixed_camera.arena.model import (
     CORE_LEVEL,
     MAX_BLURRED,
+    MIN_CONTRAST,
     MIN_DEPTH,
     MIN_SIZE,
     OUTLINE_LEVEL,
@@ -31,7 +32,6 @@ UNREST_FACTOR = 2  # the same for the quantile of a single pixel
 MIN_LEVEL = 1.5  # multiples of the noise that an animal's core exceeds
 FAINTEST = 0.15  # of a usual sample's largest contrast; less has no say in the animals' level
 RESTING_TIME = 0.25  # of the samples; an animal that rests so long keeps its tail
-MIN_MAJORITY = 2  # factor by which the changes of one sign cover more, if the animals seldom rest
 
 
 def fit_arenas(samples: np.ndarray) -> Iterator[Arena]:
@@ -191,6 +191,6 @@ def _main_sign(changes: list[Change], count: int) -> int:
     for one in changes:
         areas[one.sign][one.sample] += one.blob.depth() ** 2
     for sign in (DARK, PALE):
-        if np.median(areas[sign] - MIN_MAJORITY * areas[-sign]) > 0:
+        if np.median(areas[sign] - CLEARLY * areas[-sign]) > 0:
             return sign
     return max(DARK, PALE, key=lambda sign: sum(one.evidence_for(sign) for one in changes))

@@ -8,11 +8,12 @@ import numpy as np
 from lrtl.fixed_camera.arena.changes import CLEARLY, Change, find_changes, uncover
 from lrtl.fixed_camera.arena.evidence import unsteadiness
 from lrtl.fixed_camera.arena.fitting import MIN_LEVEL, refit_scene
-from lrtl.fixed_camera.arena.light import DARK, MIN_CONTRAST, PALE, contrast
+from lrtl.fixed_camera.arena.light import DARK, PALE, contrast
 from lrtl.fixed_camera.arena.model import (
     CORE_LEVEL,
     MAX_BLURRED,
     MAX_SLENDERNESS,
+    MIN_CONTRAST,
     MIN_DEPTH,
     MIN_MARGIN,
     MIN_SIZE,

@@ -14,11 +14,11 @@ DARK, PALE = -1, 1  # the sign of an animal's contrast with the scene
 BLACK_OFFSET = 24  # grey levels that are added first, because the darkest ones are mostly noise
 UNITS = 100  # in a factor of e, so that one unit is 1 % of the light
 LOGARITHM = np.round(UNITS * np.log(1 + np.arange(256) / BLACK_OFFSET)).astype(np.uint8)
-MIN_CONTRAST = 12  # units; lowering it takes the blocks of compression for animals
 SMOOTHING = 0.7  # pixels
 HALO = 0.35  # a pixel with less of the largest change of light nearby is outside a body
 LIGHT_CELLS = 36  # along each side of the grid on which the lighting is measured
 LIGHT_WINDOW = 13  # cells; a change in less than half of this square is an object, and no light
+MAX_SHIFT = 35  # units; a larger change of the whole frame scales its grey levels
 MIN_RELIGHTING = 2  # units; a smaller change is left alone
 
 
@@ -49,7 +49,7 @@ def relight(image: np.ndarray, scene: np.ndarray) -> np.ndarray:
     change = _change_of_light(image, scene)
     overall = int(np.median(change)) - 128
     # A dimmed lamp scales the grey levels. A mere shift would leave dark animals less contrast.
-    if abs(overall) > MIN_CONTRAST:
+    if abs(overall) > MAX_SHIFT:
         image = cv2.LUT(image, _scaling(overall))
         change = _change_of_light(image, scene)
     # Mirrored borders keep an animal in a corner from outvoting the floor.

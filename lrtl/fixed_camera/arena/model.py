@@ -9,22 +9,14 @@ import numpy as np
 from lrtl.activity.camera import Stabiliser, to_reference
 from lrtl.fixed_camera.arena.bars import NO_BARS, Bars
 from lrtl.fixed_camera.arena.clocks import Clock, cover
-from lrtl.fixed_camera.arena.light import (
-    DARK,
-    MIN_CONTRAST,
-    PALE,
-    contrast,
-    is_halo,
-    log_light,
-    relight,
-    to_grey,
-)
+from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, is_halo, log_light, relight, to_grey
 from lrtl.fixed_camera.arena.shake import camera_motion
 from lrtl.masks.blobs import MIN_AREA, MIN_PART, Blob, draw, find_blobs, total_area
 from lrtl.masks.pixels import close
 
 OUTLINE_LEVEL = 0.6  # of a kind's level; raising it trims shadows, but breaks faint bodies
 CORE_LEVEL = 0.7  # of the contrast that a coat has with a floor; the core of a body exceeds it
+MIN_CONTRAST = 12  # units; lowering it takes the blocks of compression for animals
 MIN_CLEARANCE = 2.5  # multiples of the noise by which animals stand out; water and leaves have less
 MIN_DEPTH = 0.5  # of the usual body's; anything thinner is a cable, a tail or an edge
 MAX_SLENDERNESS = 3  # times its area over its depth squared; anything more slender is too

@@ -7,11 +7,11 @@ from functools import cached_property
 
 import numpy as np
 
-from lrtl.fixed_camera.arena.clocks import cover, find_clocks
+from lrtl.fixed_camera.arena.clocks import cover, evened, find_clocks
 from lrtl.fixed_camera.arena.evidence import FEW_SAMPLES, measure_flaws, measure_main_flaws
 from lrtl.fixed_camera.arena.fitting import fit_arenas, refit_scene
 from lrtl.fixed_camera.arena.kinds import with_all_kinds, with_small_kind
-from lrtl.fixed_camera.arena.light import DARK, in_one_light, log_light, to_grey
+from lrtl.fixed_camera.arena.light import DARK, log_light, to_grey
 from lrtl.fixed_camera.arena.model import Arena
 from lrtl.fixed_camera.arena.shake import aligned, stabiliser_if_shaking
 from lrtl.masks.pixels import reduce, reduced_size
@@ -76,7 +76,6 @@ def fit_candidates(
         greys.append(reduce(to_grey(frame), area))
         pictures.append(reduce(frame, PICTURE_AREA))
     clocks = find_clocks(greys)
-    greys = [cover(one, greys[0], clocks) for one in greys]
     pictures = [cover(one, pictures[0], clocks) for one in pictures]
     stabiliser = stabiliser_if_shaking(pictures, greys[0].shape)
     if stabiliser:
@@ -84,7 +83,7 @@ def fit_candidates(
         pictures = [aligned(one, one, stabiliser) for one in pictures]
 
     few = [greys[n] for n in spread_over(len(greys), FEW_SAMPLES)]
-    few = in_one_light([log_light(one, one.shape) for one in few])
+    few = evened([log_light(one, one.shape) for one in few], clocks)
     rough = next(fit_arenas(few), None)
     body = rough.kinds[0].area if rough else 0
     if body > max_body * area:
@@ -92,7 +91,7 @@ def fit_candidates(
     if rough and body > BODY_PIXELS:
         smallest = (with_small_kind(rough, few) or rough).smallest.area
         area = round(area * min(1, BODY_PIXELS / smallest))
-    samples = in_one_light([log_light(one, reduced_size(size, area)) for one in greys])
+    samples = evened([log_light(one, reduced_size(size, area)) for one in greys], clocks)
     del greys, few
     for rank, arena in enumerate(fit_arenas(samples)):
         if arena.kinds[0].area <= max_body * samples[0].size:
