@@ -53,7 +53,7 @@ def cover(image: np.ndarray, scene: np.ndarray, clocks: Sequence[Clock]) -> np.n
     return covered
 
 
-def evened(images: Sequence[np.ndarray], clocks: Sequence[Clock]) -> np.ndarray:
+def relight_and_cover(images: Sequence[np.ndarray], clocks: Sequence[Clock]) -> np.ndarray:
     """Give images (h, w) one lighting, and then the clocks of the first, and stack them."""
     samples = in_one_light(images)
     for sample in samples[1:] if clocks else ():

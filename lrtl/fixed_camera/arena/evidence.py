@@ -12,7 +12,7 @@ import numpy as np
 
 from lrtl.fixed_camera.arena.bars import line_contrast, with_blur
 from lrtl.fixed_camera.arena.changes import CLEARLY, find_changes
-from lrtl.fixed_camera.arena.clocks import evened
+from lrtl.fixed_camera.arena.clocks import relight_and_cover
 from lrtl.fixed_camera.arena.light import PALE, contrast, log_light, median_of
 from lrtl.fixed_camera.arena.model import FLOORS, MIN_CLEARANCE, MIN_SIZE, TOLERANCE, Arena
 from lrtl.fixed_camera.arena.visitors import find_bodies, find_visitors, is_body
@@ -72,8 +72,9 @@ def measure_flaws(
     yield "ghosts", _ghosts(arena, samples[::step], found[::step]) / TOLERANCE
     yield "missed companion", _missed_pale(arena, samples[::step]) / ABSENCE
     usual = np.median([*map(total_area, in_view)])
-    with_echoes = arena._replace(kinds=(kind._replace(has_echoes=False), *arena.kinds[1:]))
-    missed = _missed_area(with_echoes, samples[::step], pictures[::step], found[::step])
+    unfiltered = kind._replace(has_reflections=False)
+    with_reflections = arena._replace(kinds=(unfiltered, *arena.kinds[1:]))
+    missed = _missed_area(with_reflections, samples[::step], pictures[::step], found[::step])
     yield "missed motion", missed / (MISSED * usual)
 
 
@@ -239,7 +240,7 @@ def _missed_area(
     steps = np.zeros_like(changes[1:])
     for channel in range(3):
         planes = (cv2.extractChannel(one, channel) for one in pictures)
-        images = evened([log_light(one, size) for one in planes], arena.clocks)
+        images = relight_and_cover([log_light(one, size) for one in planes], arena.clocks)
         scene = quantile(images, covered, 0.5)
         changes = np.maximum(changes, [cv2.absdiff(one, scene) for one in images])
         steps = np.maximum(steps, [cv2.absdiff(*pair) for pair in pairwise(images)])

@@ -99,9 +99,9 @@ def _fit_kind(
     if not any(by_sample):
         return None
     kind = _measure_kind(sign, level, by_sample, samples)
-    if _has_echoes(kind, by_sample, samples):
-        bare = [*map(kind.without_echoes, by_sample, samples, strict=True)]
-        kind = _measure_kind(sign, level, bare, samples)._replace(has_echoes=True)
+    if _has_reflections(kind, by_sample, samples):
+        bare = [*map(kind.without_reflections, by_sample, samples, strict=True)]
+        kind = _measure_kind(sign, level, bare, samples)._replace(has_reflections=True)
     return unsized._replace(kinds=(kind,), bars=bars if bars.radius else _visible_bars(scene, kind))
 
 
@@ -119,16 +119,16 @@ def _measure_kind(
     return Kind(sign, level, area, float(depth), float(coat), float(total))
 
 
-def _has_echoes(kind: Kind, by_sample: list[list[Blob]], samples: np.ndarray) -> bool:
+def _has_reflections(kind: Kind, by_sample: list[list[Blob]], samples: np.ndarray) -> bool:
     """Tell whether dull blobs are common in the samples, and mostly lie beside an animal."""
     if kind.area < MAX_BLURRED[kind.sign]:  # blur makes any smaller animal duller
         return False
-    dull, echoes = [], []
+    dull, reflected = [], []
     for blobs, image in zip(by_sample, samples, strict=True):
         dull.append(total_area(kind.part_by_coat(blobs, image)[1]))
-        echoes.append(total_area(blobs) - total_area(kind.without_echoes(blobs, image)))
-    is_common = np.quantile(echoes, UPPER) > MIN_PART * kind.area
-    return bool(is_common and sum(echoes) > CLEARLY * (sum(dull) - sum(echoes)))
+        reflected.append(total_area(blobs) - total_area(kind.without_reflections(blobs, image)))
+    is_common = np.quantile(reflected, UPPER) > MIN_PART * kind.area
+    return bool(is_common and sum(reflected) > CLEARLY * (sum(dull) - sum(reflected)))
 
 
 def _visible_bars(scene: np.ndarray, kind: Kind) -> Bars:

@@ -20,6 +20,7 @@ LIGHT_CELLS = 36  # along each side of the grid on which the lighting is measure
 LIGHT_WINDOW = 13  # cells; a change in less than half of this square is an object, and no light
 MAX_SHIFT = 35  # units; a larger change of the whole frame scales its grey levels
 MIN_RELIGHTING = 2  # units; a smaller change is left alone
+NO_CHANGE = 128  # the offset at which a signed change fits into uint8
 
 
 def to_grey(frame: np.ndarray) -> np.ndarray:
@@ -47,7 +48,7 @@ def in_one_light(images: Sequence[np.ndarray]) -> np.ndarray:
 def relight(image: np.ndarray, scene: np.ndarray) -> np.ndarray:
     """Give an image (h, w) the lighting of a scene, which may differ smoothly across it."""
     change = _change_of_light(image, scene)
-    overall = int(np.median(change)) - 128
+    overall = int(np.median(change)) - NO_CHANGE
     # A dimmed lamp scales the grey levels. A mere shift would leave dark animals less contrast.
     if abs(overall) > MAX_SHIFT:
         image = cv2.LUT(image, _scaling(overall))
@@ -56,17 +57,17 @@ def relight(image: np.ndarray, scene: np.ndarray) -> np.ndarray:
     margin = LIGHT_WINDOW // 2
     change = cv2.copyMakeBorder(change, margin, margin, margin, margin, cv2.BORDER_REFLECT)
     change = cv2.medianBlur(change, LIGHT_WINDOW)[margin:-margin, margin:-margin]
-    if max(int(change.max()) - 128, 128 - int(change.min())) < MIN_RELIGHTING:
+    if max(int(change.max()) - NO_CHANGE, NO_CHANGE - int(change.min())) < MIN_RELIGHTING:
         return image
-    return cv2.addWeighted(image, 1, cv2.resize(change, image.shape[::-1]), 1, -128)
+    return cv2.addWeighted(image, 1, cv2.resize(change, image.shape[::-1]), 1, -NO_CHANGE)
 
 
 def _change_of_light(image: np.ndarray, scene: np.ndarray) -> np.ndarray:
-    """Measure by how much a scene is paler than an image (h, w), plus 128, on a coarse grid."""
+    """Measure on a coarse grid by how much a scene is paler than an image, plus `NO_CHANGE`."""
     grid = LIGHT_CELLS, LIGHT_CELLS
     seen = cv2.resize(image, grid, interpolation=cv2.INTER_NEAREST)
     wanted = cv2.resize(scene, grid, interpolation=cv2.INTER_NEAREST)
-    return cv2.addWeighted(wanted, 1, seen, -1, 128)
+    return cv2.addWeighted(wanted, 1, seen, -1, NO_CHANGE)
 
 
 def _scaling(units: int) -> np.ndarray:

@@ -1,6 +1,7 @@
 """The model of an arena, and its use on a frame."""
 
 from collections.abc import Sequence
+from itertools import compress
 from typing import NamedTuple
 
 import cv2
@@ -46,7 +47,7 @@ class Kind(NamedTuple):
     coat: float = 0.0  # its brightness
     total: float = 0.0  # pixels of all such animals, when none hides
     is_part: bool = False  # whether it belongs to the animals of the first kind, as a hood does
-    has_echoes: bool = False  # whether shadows or reflections beside them have as much contrast
+    has_reflections: bool = False  # whether reflections or shadows have as much contrast
 
     @property
     def limb_width(self) -> int:
@@ -59,13 +60,14 @@ class Kind(NamedTuple):
 
     def part_by_coat(self, blobs: list[Blob], image: np.ndarray) -> tuple[list[Blob], list[Blob]]:
         """List an image's blobs that resemble its most distinct body, and the duller ones."""
-        coats = [(self.sign * np.median(one.values(image)), one) for one in blobs]
-        of_bodies = (coat for coat, one in coats if one.area >= MIN_SIZE * self.area)
-        least = max(of_bodies, default=-np.inf) - OUTLINE_LEVEL * self.level / 2
-        distinct = [one for coat, one in coats if coat >= least]
-        return distinct, [one for coat, one in coats if coat < least]
+        coats = np.array([self.sign * np.median(one.values(image)) for one in blobs])
+        is_body = np.array([one.area >= MIN_SIZE * self.area for one in blobs], bool)
+        most_distinct = coats.max(where=is_body, initial=-np.inf)
+        tolerance = OUTLINE_LEVEL * self.level / 2
+        is_dull = coats < most_distinct - tolerance
+        return list(compress(blobs, ~is_dull)), list(compress(blobs, is_dull))
 
-    def without_echoes(self, blobs: list[Blob], image: np.ndarray) -> list[Blob]:
+    def without_reflections(self, blobs: list[Blob], image: np.ndarray) -> list[Blob]:
         """Drop the dull blobs of an image (h, w) that lie beside a distinct one."""
         distinct, dull = self.part_by_coat(blobs, image)
         near = near_animals(distinct, self.area, image.shape)
@@ -112,7 +114,9 @@ class Arena(NamedTuple):
             for earlier in () if kind.is_part else found:
                 values[self.around(earlier)] = 0
             blobs = self._find(values, kind, with_limbs, is_first=not found)
-            found.append(kind.without_echoes(blobs, image) if kind.has_echoes else blobs)
+            if kind.has_reflections:
+                blobs = kind.without_reflections(blobs, image)
+            found.append(blobs)
         return found
 
     def around(self, animals: list[Blob]) -> np.ndarray:

@@ -7,7 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
-from lrtl.fixed_camera.arena.clocks import cover, evened, find_clocks
+from lrtl.fixed_camera.arena.clocks import cover, find_clocks, relight_and_cover
 from lrtl.fixed_camera.arena.evidence import FEW_SAMPLES, measure_flaws, measure_main_flaws
 from lrtl.fixed_camera.arena.fitting import fit_arenas, refit_scene
 from lrtl.fixed_camera.arena.kinds import with_all_kinds, with_small_kind
@@ -83,7 +83,7 @@ def fit_candidates(
         pictures = [aligned(one, one, stabiliser) for one in pictures]
 
     few = [greys[n] for n in spread_over(len(greys), FEW_SAMPLES)]
-    few = evened([log_light(one, one.shape) for one in few], clocks)
+    few = relight_and_cover([log_light(one, one.shape) for one in few], clocks)
     rough = next(fit_arenas(few), None)
     body = rough.kinds[0].area if rough else 0
     if body > max_body * area:
@@ -91,7 +91,7 @@ def fit_candidates(
     if rough and body > BODY_PIXELS:
         smallest = (with_small_kind(rough, few) or rough).smallest.area
         area = round(area * min(1, BODY_PIXELS / smallest))
-    samples = evened([log_light(one, reduced_size(size, area)) for one in greys], clocks)
+    samples = relight_and_cover([log_light(one, reduced_size(size, area)) for one in greys], clocks)
     del greys, few
     for rank, arena in enumerate(fit_arenas(samples)):
         if arena.kinds[0].area <= max_body * samples[0].size:

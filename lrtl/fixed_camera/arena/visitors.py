@@ -35,8 +35,8 @@ def find_visitors(arena: Arena, image: np.ndarray, animals: list[Blob]) -> list[
     visitors = []
     for blob in (one for one in blobs if not one.values(known).any()):
         sign = PALE if blob.mean(image) > blob.mean(arena.scene) else DARK
-        is_echo = sign in (DARK, kind.sign)  # it may be a shadow or a reflection
-        distance = round(MIN_DISTANCE * area**0.5) if is_echo else MIN_MARGIN
+        may_be_shadow = sign in (DARK, kind.sign)  # or a reflection
+        distance = round(MIN_DISTANCE * area**0.5) if may_be_shadow else MIN_MARGIN
         if blob.grown(distance, image.shape).values(known).any():
             continue
         in_image, in_scene = blob.prominence(image, arena.scene)
