@@ -72,11 +72,12 @@ def _largest_individual(frames: Sequence[Blobs]) -> float:
     """Give the area above which a blob is something else, such as a person beside a maze.
 
     That is infinite, unless as many far smaller blobs keep apart from it and move. Their total
-    area must be steady, unlike that of people who pass in front of a lorry.
+    area must be steady, unlike that of people who pass in front of a lorry. Their distance from it
+    must vary, unlike that of the tip of its tail.
     """
     areas = np.concatenate([blobs.areas for blobs in frames])
     usual = _quantile(areas, areas, 0.5)
-    small_areas, totals, places = [], [], []
+    small_areas, totals, places, distances = [], [], [], []
     for blobs in frames:
         is_small = blobs.areas < MINOR * usual
         centres = blobs.points.mean(1)
@@ -89,12 +90,20 @@ def _largest_individual(frames: Sequence[Blobs]) -> float:
             small_areas.append(blobs.areas[largest])
             totals.append(blobs.areas[is_small].sum())
             places.append(centres[largest])
+            if not is_small.all():
+                distances.append(np.abs(centres[~is_small] - centres[largest]).min())
     if 2 * len(places) <= len(frames):
         return np.inf
     small = np.median(small_areas)
     is_steady = np.median(np.abs(np.log(totals / np.median(totals)))) < SIZE_SPREAD
     moves = np.std(places) > small**0.5
-    return (small * usual) ** 0.5 if is_steady and moves else np.inf
+    is_tied = 2 * len(distances) > len(places) and _quartile_range(distances) < small**0.5
+    return (small * usual) ** 0.5 if is_steady and moves and not is_tied else np.inf
+
+
+def _quartile_range(values: Sequence[float]) -> float:
+    lower, upper = np.quantile(values, [0.25, 0.75])
+    return float(upper - lower)
 
 
 def _without_large(bodies: Bodies, patch: Patch) -> Blobs:
