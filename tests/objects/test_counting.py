@@ -80,6 +80,18 @@ def test_a_detached_tail_belongs_to_its_animal(tail):
     np.testing.assert_array_equal(ids, truth > 0)
 
 
+def test_the_tip_of_a_tail_belongs_to_an_animal_that_runs_in_a_circle():
+    def things(t):
+        heading = np.exp(0.2j * t)
+        body = 160 + 90j - 40j * heading
+        tip = body - 30 * heading
+        parts = (body, (14, 14)), (tip, (3, 3))
+        return [(round(one.real), round(one.imag), axes, DARK) for one, axes in parts]
+
+    ids, truth = ids_of(30, things)
+    np.testing.assert_array_equal(ids, truth > 0)
+
+
 @pytest.mark.long
 def test_halves_that_stay_together_are_one_object_and_others_are_two():
     for widest, count in ((4, 1), (99, 2)):
