@@ -97,7 +97,8 @@ def _largest_individual(frames: Sequence[Blobs]) -> float:
     small = np.median(small_areas)
     is_steady = np.median(np.abs(np.log(totals / np.median(totals)))) < SIZE_SPREAD
     moves = np.std(places) > small**0.5
-    is_tied = 2 * len(distances) > len(places) and _quartile_range(distances) < small**0.5
+    radius = (small / np.pi) ** 0.5
+    is_tied = 2 * len(distances) > len(places) and _quartile_range(distances) < radius
     return (small * usual) ** 0.5 if is_steady and moves and not is_tied else np.inf
 
 
