@@ -34,6 +34,9 @@ def assert_the_curve_ends_with_the_score_of_the_merged_masks(folder):
 
 def test_the_default_preset_reaches_its_table(checkout, comet):
     lay_out_miniature(checkout, comet)
+    # Unprepared, `dog` is planned at its published length, which preflight refuses on a slow CPU.
+    prepared = snakemake(checkout, "results/datasets/davis/dog", config=["preset=paper"])
+    assert prepared.returncode == 0, prepared.stdout + prepared.stderr
     targets = TABLE, SMALL_CURVE, SMALL_SCORES
     run = snakemake(checkout, *targets, "--resources=gpu=1", config=["preset=paper"])
     said = run.stdout + run.stderr

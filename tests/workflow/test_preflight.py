@@ -20,6 +20,7 @@ TABLE = "results/davis_table.csv"
 TRACKS = "results/tracks/davis/dog/cotracker2.zarr"
 FEW = "--config", "sequences=dog,goat,bear", "seeds=0"
 A100 = "0, NVIDIA A100, GPU-a, 580.65.06, 40960, 40000, 8.0"
+PRODUCT_SECONDS = 0.004  # for the matrix product by which the check measures the CPU
 
 
 @pytest.fixture
@@ -32,6 +33,7 @@ def machine(tmp_path, monkeypatch):
     # A job that starts in spite of a test looks for its downloads nowhere.
     monkeypatch.setenv("LRTL_FETCH_MIRROR", str(tmp_path / "no mirror"))
     monkeypatch.setattr(preflight.shutil, "disk_usage", lambda _: SimpleNamespace(free=1e12))
+    monkeypatch.setattr(preflight.time, "thread_time", count(step=PRODUCT_SECONDS).__next__)
 
     def describe(cards="", cuda=True, error=None, installed=True):
         program = tmp_path / "bin/nvidia-smi"
