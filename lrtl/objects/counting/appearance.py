@@ -18,6 +18,9 @@ PIXEL_VARIANCE = 0.3  # added to an ellipse, so that a line of pixels has a widt
 MAX_TINT, MAX_GROWTH = 40, 2.5
 MAX_LIKELY_TINT = 80
 
+# Ticks over which an individual's appearance is averaged. Raising it follows changes of light more
+# slowly, and reaches across more contacts.
+MAX_SEEN = 400
 # Ticks that make an independent view. Raising it trusts a short tracklet's appearance less.
 VIEW_TICKS = 12
 # The views that a single frame gives, and the most that a long tracklet adds.

@@ -5,15 +5,13 @@ from typing import NamedTuple
 
 import numpy as np
 
-from lrtl.objects.counting.appearance import Metric
+from lrtl.objects.counting.appearance import MAX_SEEN, Metric
 from lrtl.objects.counting.gallery import Gallery
 
 # The weights of position and appearance in the log odds against a swap. Raising them lists fewer.
 POSITION_WEIGHT, APPEARANCE_WEIGHT = 0.5, 0.3
 # Position counts against an outcome down to this margin. Lowering it lists more contacts.
 MIN_MARGIN = -2
-# Ticks on either side that show an individual. Raising it reaches across more other contacts.
-MAX_SEEN = 400
 MIN_RISK = 0.1  # raising it lists fewer harmless contacts, and fewer swaps
 # Ticks within which two choices between the same individuals belong to one contact.
 SAME_CONTACT = 12

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from lrtl.masks.regions import runs_of
-from lrtl.objects.counting.appearance import are_alike
+from lrtl.objects.counting.appearance import MAX_SEEN, are_alike
 from lrtl.objects.counting.bodies import MIN_PIECE
 from lrtl.objects.counting.contact import Individual, complete, divide
 from lrtl.objects.counting.counts import Census
@@ -20,15 +20,13 @@ from lrtl.objects.counting.patches import Patch, Pixels
 # The cost of each side from the expected position, and the distance at which it stops rising.
 # Raising them lets position overrule appearance.
 POSITION_COST, MAX_DISTANCE = 3.0, 1.5
-APPEARANCE_WEIGHT = 6.0  # raising it does the opposite
+APPEARANCE_WEIGHT = 5.0  # raising it does the opposite
 # An individual may lie off a shared blob's centre by this many times the excess of its deviation.
 # Raising it lets position say less about who joins a crowd.
 ROOM = 1.5
 # The trust in a position is multiplied by the first in each tick of contact, down to the second.
 # Raising them lets position decide after longer contacts.
 TRUST_DECAY, MIN_TRUST = 0.99, 0.2
-# Ticks that an individual's appearance remembers. Raising it follows changes of light more slowly.
-MAX_SEEN = 400
 # Others are rivals if an exchange would cost less than this much more by position.
 # Raising it judges more contacts, in more time.
 MARGIN = 10.0
