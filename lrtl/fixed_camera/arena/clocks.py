@@ -20,6 +20,7 @@ MIN_SWITCHES = 5  # of a pixel of a running digit, from one sample to the next
 MIN_DUTY = 0.25  # fraction of the samples in which such a pixel is on, and in which it is off
 MIN_HEIGHT = 7  # pixels of a digit
 MIN_RUNNING = 0.15  # of the box around the running digits; raising it misses thin fonts
+MIN_MIXING = 0.1  # see `_mixing`; digits have about 0.25, and shaded glints under 0.05
 MIN_STROKES = 1.6  # see `_count_strokes`; lowering it takes a pacing animal for a digit
 MAX_SPACE = 1.5  # between the words of a line, in heights of a digit
 MARGIN = 0.4  # around that line, likewise
@@ -95,8 +96,19 @@ def _running_digits(samples: np.ndarray) -> list[tuple[slice, slice]]:
         for blob in find_blobs(joined.view(bool), MIN_HEIGHT**2 / 2)
         if len(blob.inside) >= MIN_HEIGHT
         and running[blob.box].mean() > MIN_RUNNING
+        and _mixing(is_on[:, *blob.box], running[blob.box]) > MIN_MIXING
         and _count_strokes(samples[:, *blob.box]) > MIN_STROKES
     ]
+
+
+def _mixing(is_on: np.ndarray, running: np.ndarray) -> float:
+    """Measure the fraction of the running pixels (h, w) that differ from most in their column.
+
+    A digit switches its strokes one by one. A shadow switches the glints of a grid floor together.
+    """
+    on = (is_on & running).sum(1)
+    off = (~is_on & running).sum(1)
+    return np.minimum(on, off).sum() / (on + off).sum()
 
 
 def _count_strokes(samples: np.ndarray) -> float:

@@ -4,6 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
+from lrtl.fixed_camera.arena.clocks import find_clocks
 from lrtl.fixed_camera.arena.masks import ArenaMasks
 from lrtl.fixed_camera.arena.survey import BODY_PIXELS
 from tests.fixed_camera.arena.helpers import (
@@ -160,6 +161,15 @@ def test_a_clock_is_no_animal_and_hides_none(row):
     animals = [Animal((60, 90), colour=25), Animal((170, 90), colour=25)]
     frames, truth = film(animals, floor(70, 1, (180, 240)), over=stamp)
     assert worst_iou(segment(frames), truth) > GOOD
+
+
+@pytest.mark.parametrize("pitch", [6, 8])
+def test_the_glints_that_a_pacing_animal_shades_on_a_grid_floor_are_no_clock(pitch):
+    rows, columns = np.indices((200, 260))
+    glints = (rows > 172) & ((columns + rows) % pitch < pitch / 2)
+    places = 130 + 45 * np.sin(np.linspace(0, 25, 48))
+    greys = [np.where(glints, np.where(abs(columns - x) < 20, 75, 255), 160) for x in places]
+    assert find_clocks(np.uint8(greys)) == []
 
 
 @pytest.mark.parametrize("seed", range(4))
