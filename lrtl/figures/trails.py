@@ -74,4 +74,4 @@ def track_legend(reach: int, ahead: bool = True) -> Legend:
     """Make the legend of trails that reach back in time, and also `ahead`."""
     colours, after = time_colours(50), f" to {reach} after" if ahead else ""
     bar = np.repeat(colours[None, : None if ahead else 51], 13, 0)
-    return [(f"{reach} frames before{after}", bar)]
+    return [(f"{reach} frame{'s' * (reach != 1)} before{after}", bar)]
