@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.changes import CLEARLY, Change, find_changes, uncover
-from lrtl.fixed_camera.arena.evidence import unsteadiness
+from lrtl.fixed_camera.arena.evidence import OUTLIERS, unsteadiness
 from lrtl.fixed_camera.arena.fitting import MIN_LEVEL, refit_scene
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast
 from lrtl.fixed_camera.arena.model import (
@@ -76,10 +76,11 @@ def with_small_kind(arena: Arena, samples: np.ndarray) -> Arena | None:
     size, max_area = arena.scene.shape, MIN_SIZE * arena.smallest.area
     if max_area < MIN_VISITOR:
         return None
-    large = [[blob for blob in arena.animals(one) if blob.area >= max_area] for one in samples]
+    animals = map(arena.animals, samples)
+    large = [[blob for blob in own if _body_area(blob) >= max_area] for own in animals]
     near = np.stack([near_animals(own, max_area, size) for own in large])
     changes = _lone_changes(arena, samples, near, arena.clear_level, MIN_VISITOR)
-    changes = [one for one in changes if one.blob.area < max_area and _is_compact(one.blob)]
+    changes = [one for one in changes if _is_small_body(one.blob, max_area)]
     bodies = [one for one in changes if one.has_come(arena.clear_level)]
     for sign in (DARK, PALE):
         sightings = [one for one in bodies if one.sign == sign]
@@ -146,13 +147,15 @@ def _with_companion(
     return extended._replace(kinds=(*arena.kinds, extended.kinds[-1]._replace(is_part=is_part)))
 
 
-def _is_compact(blob: Blob) -> bool:
-    """Tell whether a blob, without its thin parts, is not much more slender than a disc."""
-    depth = blob.depth()
-    body = cv2.morphologyEx(
-        blob.inside.view(np.uint8), cv2.MORPH_OPEN, disc(int(MIN_DEPTH * depth))
-    )
-    return cv2.countNonZero(body) <= MAX_SLENDERNESS * np.pi * depth**2
+def _is_small_body(blob: Blob, max_area: float) -> bool:
+    """Tell whether a blob, without its thin parts, is compact and below an area."""
+    return _body_area(blob) < min(max_area, MAX_SLENDERNESS * np.pi * blob.depth() ** 2)
+
+
+def _body_area(blob: Blob) -> int:
+    """Count the pixels of a blob without its thin parts, such as a tail or a cable."""
+    thinnest = disc(int(MIN_DEPTH * blob.depth()))
+    return cv2.countNonZero(cv2.morphologyEx(blob.inside.view(np.uint8), cv2.MORPH_OPEN, thinnest))
 
 
 def _touched(blob: Blob, animals: list[Blob], size: tuple[int, ...]) -> Blob | None:
@@ -187,6 +190,7 @@ def _describe(sightings: list[Change], samples: np.ndarray, scene: np.ndarray) -
     for sample, blob, sign, *_ in sightings:
         values = contrast(samples[sample][blob.box], scene[blob.box], sign)
         cores.append(np.quantile(values[blob.inside], UPPER))
-    level = CORE_LEVEL * float(np.median(cores))
+    # A floor or a companion of more contrast must not set a level that some of them often lack.
+    level = CORE_LEVEL * float(np.quantile(cores, OUTLIERS))
     usual = usual_blob(one.blob for one in sightings)
     return Kind(sightings[0].sign, level, usual.area, usual.depth())
