@@ -77,9 +77,13 @@ def inherit(groups: Sequence[np.ndarray], owners: Sequence[np.ndarray]) -> dict[
 
 
 def count_lumped(individuals: np.ndarray, numbers: np.ndarray, parted: Sequence[int]) -> int:
-    """Count by how many the `parted` tracklets (N,) of some points outnumber their individuals."""
-    own = np.isin(numbers, parted)
-    shares = tally(individuals[own], np.unique(numbers[own], return_inverse=True)[1])
+    """Count by how many the tracklets (N,) of some points outnumber their individuals.
+
+    Within an individual, those that have never `parted` from the others count as one.
+    """
+    own = numbers > 0
+    objects = np.where(np.isin(numbers, parted), numbers, -individuals.astype(int))
+    shares = tally(individuals[own], np.unique(objects[own], return_inverse=True)[1])
     is_large = shares > MIN_LUMPED * shares.sum(1, keepdims=True)
     return int(is_large.any(0).sum() - is_large.any(1).sum())
 
