@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.changes import CLEARLY, Change, find_changes, uncover
-from lrtl.fixed_camera.arena.evidence import OUTLIERS, unsteadiness
+from lrtl.fixed_camera.arena.evidence import unsteadiness
 from lrtl.fixed_camera.arena.fitting import MIN_LEVEL, refit_scene
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast
 from lrtl.fixed_camera.arena.model import (
@@ -190,7 +190,6 @@ def _describe(sightings: list[Change], samples: np.ndarray, scene: np.ndarray) -
     for sample, blob, sign, *_ in sightings:
         values = contrast(samples[sample][blob.box], scene[blob.box], sign)
         cores.append(np.quantile(values[blob.inside], UPPER))
-    # A floor or a companion of more contrast must not set a level that some of them often lack.
-    level = CORE_LEVEL * float(np.quantile(cores, OUTLIERS))
+    level = CORE_LEVEL * float(np.median(cores))
     usual = usual_blob(one.blob for one in sightings)
     return Kind(sightings[0].sign, level, usual.area, usual.depth())

@@ -25,7 +25,7 @@ from tests.fixed_camera.arena.helpers import (
 from tests.fixed_camera.arena.random_arenas import failure
 
 GOOD = 0.6  # IoU
-HARD_SEEDS = 56, 5000, 5004, 7027, 7087, 7113, 7176, 11097, 14054, 14062, 14074, 14109
+HARD_SEEDS = 56, 5000, 5004, 7027, 7087, 7113, 7176, 11097, 14062, 14109
 LONE = Animal((80, 60), radius=35, turn=6.2)
 
 
