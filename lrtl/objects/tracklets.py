@@ -82,6 +82,7 @@ def count_lumped(individuals: np.ndarray, numbers: np.ndarray, parted: Sequence[
     Within an individual, those that have never `parted` from the others count as one.
     """
     own = numbers > 0
+    # An individual's negated number names its unparted rest, and no tracklet.
     objects = np.where(np.isin(numbers, parted), numbers, -individuals.astype(int))
     shares = tally(individuals[own], np.unique(objects[own], return_inverse=True)[1])
     is_large = shares > MIN_LUMPED * shares.sum(1, keepdims=True)

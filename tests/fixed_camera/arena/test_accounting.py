@@ -25,11 +25,12 @@ from tests.fixed_camera.arena.helpers import (
 from tests.fixed_camera.arena.random_arenas import failure
 
 GOOD = 0.6  # IoU
+# These have visitors, pale cables, a tether beside a person, unlike coats on a darker band, or a
+# clock at dusk.
 HARD_SEEDS = 56, 5000, 5004, 7027, 7087, 7113, 7176, 11097, 14062, 14109
 LONE = Animal((80, 60), radius=35, turn=6.2)
 
 
-# The further seeds have visitors, pale cables, unlike coats on a darker band, or a clock at dusk.
 @pytest.mark.long
 @pytest.mark.parametrize("seed", [*range(12), *HARD_SEEDS])
 def test_every_animal_of_a_random_arena_has_a_row(seed):
