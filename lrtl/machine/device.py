@@ -3,17 +3,15 @@
 import logging
 import os
 import platform
-import tempfile
 from collections.abc import Generator
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager
 from functools import cache
-from pathlib import Path
 from threading import Lock
 
 import numpy as np
 import torch
-from filelock import BaseFileLock, FileLock
 
+from lrtl.machine.claims import free_gpu
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_FOUND, GPU_REQUIRED
 from lrtl.machine.gpu import gpu_remedy, list_cards, run_kernels
 from lrtl.machine.precision import state_tf32
@@ -21,7 +19,6 @@ from lrtl.machine.timings import announce_device
 
 logger = logging.getLogger(__name__)
 
-_claims: list[BaseFileLock] = []  # a lock ends when nothing refers to it
 _in_use: list[str] = []  # the device of each open `using_device` block
 _choosing = Lock()
 
@@ -112,8 +109,8 @@ def without_opening_gpu() -> AbstractContextManager[torch.device]:
 
 def _gpu_or_cpu() -> str:
     """Name a free GPU, or choose the CPU if that GPU does not work and no job needs it."""
-    name = f"cuda:{free_gpu()}"
     try:
+        name = f"cuda:{free_gpu()}"
         _opened(name)
     except ValueError as error:
         if os.environ.get(GPU_REQUIRED) or os.environ.get(GPU_FOUND):
@@ -140,27 +137,3 @@ def _opened(name: str) -> torch.device:
     model = torch.cuda.get_device_name(opened) if opened.type == "cuda" else None
     announce_device(str(opened), model)
     return opened
-
-
-@cache
-def free_gpu() -> int:
-    """Claim the GPU with the most free memory that no other lrtl process of this user has claimed.
-
-    The claim lasts as long as this process. If all GPUs are claimed, process ids share them out.
-    """
-    count = torch.cuda.device_count()
-    try:
-        uuids = [str(torch.cuda.get_device_properties(index).uuid) for index in range(count)]
-    except RuntimeError:  # CUDA does not start; the first kernel will report why
-        return 0
-    free = {card.uuid.removeprefix("GPU-"): card.free_gb for card in list_cards()}
-    user = os.getuid() if hasattr(os, "getuid") else "user"  # Windows has a folder for each user
-    for index in sorted(range(count), key=lambda i: -free.get(uuids[i].removeprefix("GPU-"), 0)):
-        lock = FileLock(
-            Path(tempfile.gettempdir(), f"lrtl-{user}-{uuids[index]}"), thread_local=False
-        )
-        with suppress(OSError):  # claimed, or the folder is read-only
-            lock.acquire(blocking=False)
-            _claims.append(lock)
-            return index
-    return os.getpid() % count

@@ -2,8 +2,6 @@
 
 import os
 import random
-import tempfile
-from types import SimpleNamespace
 
 import cv2
 import numpy as np
@@ -11,30 +9,11 @@ import pytest
 import torch
 from threadpoolctl import threadpool_info, threadpool_limits
 
-from lrtl.machine.device import _opened, device, free_gpu, using_device
+from lrtl.machine.device import _opened, device, using_device
 from lrtl.machine.gpu import Card
 from lrtl.machine.state import preserved_state
 
 CPU = torch.device("cpu")
-
-
-def test_every_process_has_a_gpu_of_its_own_while_there_are_some(monkeypatch, tmp_path):
-    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
-    monkeypatch.setattr(
-        torch.cuda, "get_device_properties", lambda index: SimpleNamespace(uuid=f"GPU-{index}")
-    )
-    first, second, third = (free_gpu.__wrapped__() for _ in range(3))  # as three processes
-    assert (first, second) == (0, 1) and third in (0, 1)
-
-
-def test_a_gpu_that_another_program_fills_comes_last(monkeypatch, tmp_path):
-    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
-    monkeypatch.setattr(torch.cuda, "get_device_properties", lambda i: SimpleNamespace(uuid=i))
-    cards = [Card("T4", f"GPU-{index}", 580, 7.5, 15, free) for index, free in enumerate((1, 15))]
-    monkeypatch.setattr("lrtl.machine.device.list_cards", lambda: cards)
-    assert (free_gpu.__wrapped__(), free_gpu.__wrapped__()) == (1, 0)
 
 
 @pytest.fixture
