@@ -1,22 +1,23 @@
 """Inspect the GPUs of this machine and the build of torch, without importing torch.
 
-Only the standard library is imported, so that `make paper` can run this before anything else is
+Only the standard library is needed, so that `make paper` can run this before anything else is
 installed. `python -m lrtl.machine.gpu [BUILD]` prints the commands that install a CUDA build of
 torch into the environment of that Python.
 """
 
 import json
-import os
 import platform
 import re
 import runpy
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from importlib import import_module, metadata
 from importlib.util import find_spec
 from pathlib import Path
-from typing import NamedTuple
+
+from lrtl.machine.cards import VISIBLE, Card, find_visible
 
 TORCH = "2.16.0"
 LAST_TORCH = {"cu126": "2.14.1"}  # of the builds that later versions lack
@@ -26,16 +27,17 @@ MIN_DRIVER = {"cu132": 580, "cu126": 525}  # the first driver series that runs e
 CAPABILITIES = {"cu132": (7.5, 99.0), "cu126": (5.0, 9.0)}
 CUDA_LIBRARY = re.compile("nvidia-(cu|nccl|nvjitlink|nvshmem|nvtx)")  # packages that torch needs
 BUILD_NAME = re.compile(r"cpu|cu\d{3}|rocm[\d.]+")
-MIG_CAPABILITY = 8.0  # Ampere is the first that can be divided into instances
-VISIBLE = "CUDA_VISIBLE_DEVICES"
 SLICE = re.compile(r"MIG (\S*?(\d+)gb\S*)\s.*UUID: (MIG-[^)]+)")  # a line of `nvidia-smi -L`
 QUERY_SECONDS, PATIENT_SECONDS, PROBE_SECONDS = 4, 60, 20
 PROBE = """
 import json, sys, torch
 sys.path.append(sys.argv[1])
-from lrtl.machine.device import free_gpu, run_kernels
+from lrtl.machine.claims import find_offer
+from lrtl.machine.gpu import run_kernels
 try:
-    device = sys.argv[2] or (f"cuda:{free_gpu()}" if torch.cuda.is_available() else "cuda")
+    device = sys.argv[2] or "cuda"
+    if device == "cuda" and torch.cuda.is_available():
+        device = f"cuda:{next(iter(find_offer().cards), 0)}"
     run_kernels(device)
     cards = [torch.cuda.get_device_properties(device)] if device.startswith("cuda") else []
     print(json.dumps({"memory": [card.total_memory for card in cards]}))
@@ -46,24 +48,8 @@ except Exception as error:
 IS_FULL = re.compile("out of memory|ALLOC_FAILED|busy or unavailable")
 
 
-class Card(NamedTuple):
-    """A GPU as NVIDIA's driver reports it. Sizes are in GB of 2^30 bytes, as on the card's box."""
-
-    name: str
-    uuid: str
-    driver: int
-    capability: float | None  # old drivers do not report it
-    memory_gb: float
-    free_gb: float
-
-    @property
-    def is_slice(self) -> bool:
-        """Whether it is an instance of a card that MIG has divided."""
-        return self.uuid.startswith("MIG-")
-
-
 def list_cards(patient: bool = False) -> list[Card]:
-    """List the GPUs that this process may use, or none if there is no working driver.
+    """List the GPUs that `CUDA_VISIBLE_DEVICES` may mean, or none if there is no working driver.
 
     Args:
         patient: wait a minute for `nvidia-smi`, which is slow without the driver's persistence
@@ -72,76 +58,75 @@ def list_cards(patient: bool = False) -> list[Card]:
     Raises:
         TimeoutError: there was no answer in that minute.
     """
-    fields = "index,name,uuid,driver_version,memory.total,memory.free"
-    seconds = PATIENT_SECONDS if patient else QUERY_SECONDS
     try:
-        rows = query(f"{fields},compute_cap", seconds)
-        rows = rows or [[*row, ""] for row in query(fields, seconds)]
-        listing = _run(["nvidia-smi", "-L"], seconds).stdout if rows else ""
-    except subprocess.TimeoutExpired:
+        return find_visible(all_cards(PATIENT_SECONDS if patient else QUERY_SECONDS)).possible
+    except TimeoutError:
         if patient:
-            raise TimeoutError(f"nvidia-smi has not answered in {seconds} seconds") from None
+            raise
         return []
-    cards = {}
-    for index, name, uuid, driver, memory, free, capability in rows:
-        sizes = ((_number(size) or 0) / 1024 for size in (memory, free))
-        series = int(_number(driver.partition(".")[0]) or 0)
-        cards[index] = Card(name, uuid, series, _number(capability), *sizes)
-    return _in_slices(_visible(cards), listing)
 
 
-def _in_slices(cards: list[Card], listing: str) -> list[Card]:
-    """Replace each divided card by its visible MIG instances, which have their own memory."""
-    blocks, found = re.split(r"(?m)^GPU ", listing), []
-    for card in cards:
-        block = next((block for block in blocks if f"{card.uuid})" in block), "")
-        slices = [
-            card._replace(
-                name=f"{card.name} MIG {kind}",
-                uuid=uuid,
-                memory_gb=float(size),
-                free_gb=float(size),
-            )
-            for kind, size, uuid in SLICE.findall(block)
-        ]
-        found += slices or [card]
-    names = [name.strip() for name in os.environ.get(VISIBLE, "").split(",")]
-    if any(card.is_slice and card.uuid in names for card in found):
-        return [card for card in found if card.uuid in names]
-    return found
+def all_cards(seconds: float) -> list[Card]:
+    """List the GPUs of this machine in the order of `nvidia-smi`, each with its MIG slices.
 
-
-def _visible(cards: dict[str, Card]) -> list[Card]:
-    """Select the cards that `CUDA_VISIBLE_DEVICES` may mean, given by their indices in nvidia-smi.
-
-    CUDA numbers the fastest card first, and nvidia-smi goes by the bus. So among different models,
-    an index may mean any card. The id of a MIG instance does not name its card either.
+    Raises:
+        TimeoutError: there was no answer in so many seconds.
     """
-    if (visible := os.environ.get(VISIBLE)) is None:
-        return [*cards.values()]
-    is_one_model = len({card.name for card in cards.values()}) == 1
-    is_ordered = is_one_model or os.environ.get("CUDA_DEVICE_ORDER") == "PCI_BUS_ID"
+    fields = ["index", "name", "uuid", "driver_version", "memory.total", "memory.free"]
 
-    def may_mean(name: str, index: str, card: Card) -> bool:
-        if name.startswith("MIG-"):
-            return (card.capability or MIG_CAPABILITY) >= MIG_CAPABILITY
-        if name in cards:
-            return name == index or not is_ordered
-        return card.uuid.startswith(name)
+    def ask(names: list[str]) -> list[list[str]]:
+        return [row for row in query(",".join(names), seconds) if len(row) == len(names)]
 
-    names = [name.strip() for name in visible.split(",") if name.strip()]
-    return [card for index, card in cards.items() if any(may_mean(n, index, card) for n in names)]
+    with ThreadPoolExecutor() as pool:  # a slow driver takes its time for each question
+        listing = pool.submit(_ask, ["-L"], seconds)
+        rows = ask([*fields, "compute_cap"]) or [[*row, ""] for row in ask(fields)]
+    blocks, cards = re.split(r"(?m)^GPU ", listing.result()), []
+    for _, name, uuid, driver, total, free, capability in rows:
+        series = int(_number(driver.partition(".")[0]) or 0)
+        memory_gb, free_gb = gigabytes(total) or 0, gigabytes(free)
+        free_gb = memory_gb if free_gb is None else free_gb
+        card = Card(name, uuid, series, _number(capability), memory_gb, free_gb)
+        cards.append(_with_slices(card, blocks))
+    return cards
+
+
+def _with_slices(card: Card, blocks: list[str]) -> Card:
+    """Add the MIG instances that `nvidia-smi -L` lists. It does not say how full they are."""
+    block = next((block for block in blocks if f"{card.uuid})" in block), "")
+    slices = (
+        card._replace(
+            name=f"{card.name} MIG {kind}",
+            uuid=uuid,
+            memory_gb=float(size),
+            free_gb=float(size),
+            parent=card.uuid,
+        )
+        for kind, size, uuid in SLICE.findall(block)
+    )
+    return card._replace(slices=(*slices,))
 
 
 def query(fields: str, seconds: float, about: str = "gpu") -> list[list[str]]:
     """Ask `nvidia-smi` for some fields of each card or process."""
-    command = ["nvidia-smi", f"--query-{about}={fields}", "--format=csv,noheader,nounits"]
+    answer = _ask([f"--query-{about}={fields}", "--format=csv,noheader,nounits"], seconds)
+    return [[value.strip() for value in line.split(",")] for line in answer.strip().splitlines()]
+
+
+def _ask(arguments: list[str], seconds: float) -> str:
+    """Give the output of `nvidia-smi`, which is empty if that is missing or fails."""
     try:
-        done = _run(command, seconds)
+        done = _run(["nvidia-smi", *arguments], seconds)
+    except subprocess.TimeoutExpired:
+        raise TimeoutError(f"nvidia-smi has not answered in {seconds} seconds") from None
     except OSError:
-        return []
-    rows = [[value.strip() for value in line.split(",")] for line in done.stdout.splitlines()]
-    return [row for row in rows if len(row) == fields.count(",") + 1 and not done.returncode]
+        return ""
+    return "" if done.returncode else done.stdout
+
+
+def gigabytes(mebibytes: str) -> float | None:
+    """Read a size in the output of `nvidia-smi`, if it states one."""
+    size = _number(mebibytes)
+    return None if size is None else size / 1024
 
 
 def _run(command: list[str], seconds: float) -> subprocess.CompletedProcess[str]:
@@ -282,7 +267,7 @@ def gpu_remedy(cards: list[Card], error: str = "") -> str:
         return f"update the driver from {cards[0].driver} to {needed} or later for {names}"
     if any(_builds_for([card]) for card in cards):
         return (
-            f"no build of torch runs on all of {names}, so set CUDA_VISIBLE_DEVICES to the UUIDs "
+            f"no build of torch runs on all of {names}, so set {VISIBLE} to the UUIDs "
             "of one kind, which `nvidia-smi -L` lists"
         )
     oldest = min(low for low, _ in CAPABILITIES.values())

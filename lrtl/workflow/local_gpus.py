@@ -2,30 +2,76 @@
 
 import os
 from collections import Counter
-from functools import cache
-from typing import Any, NamedTuple
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cache, cached_property
+from typing import Any, Self
 
+from lrtl.machine.cards import VISIBLE, Card, Visible, find_visible, visible_names
 from lrtl.machine.cores import CHOSEN_DEVICE
-from lrtl.machine.gpu import VISIBLE, Card, list_cards
-from lrtl.machine.idle import idle_cards
+from lrtl.machine.idle import (
+    LEAST_NEED_GB,
+    NEED,
+    Survey,
+    choose_cards,
+    describe_assumptions,
+    has_room,
+    stated_need,
+    take_survey,
+)
+from lrtl.workflow.jobs import Job
+from lrtl.workflow.planning.costs import estimate_job, map_estimates
 
 MAX_THREADS = 4  # of a job on a GPU; they decode, compress and load batches
+CUDA_CONTEXT_GB = 1.5  # with workspaces and fragmentation, on top of the traced tensors
+UNKNOWN_NEED_GB = 4.0  # of a job whose tensors were not traced
+GUESSED = (
+    f"lrtl has assumed which cards {VISIBLE} means, with the largest as number 0; the UUIDs of "
+    "`nvidia-smi -L` leave no doubt."
+)
 
 
-class Gpus(NamedTuple):
-    """The cards that jobs may take, and those that are left to other users."""
+@dataclass(frozen=True)
+class Gpus:
+    """The cards that a call found at its start, and its choice among them."""
 
-    used: list[Card]
-    busy: list[Card]
+    survey: Survey
+    visible: Visible
+    names: list[str] | None  # in the user's `CUDA_VISIBLE_DEVICES`, if that is set
+    chosen_index: int | None  # in the user's `LRTL_DEVICE`
+    need_gb: float = LEAST_NEED_GB
+
+    def suiting(self, jobs: Sequence[Job]) -> Self:
+        """Choose again, for the largest of some jobs. Any job may then run on any chosen card."""
+        estimates = map_estimates(estimate_job, (job for job in jobs if job.uses_gpu))
+        traced = (estimate.gpu_memory_gb for estimate in estimates)
+        needs = [UNKNOWN_NEED_GB if size is None else size + CUDA_CONTEXT_GB for size in traced]
+        return replace(self, need_gb=max([LEAST_NEED_GB, *needs]))
+
+    @cached_property
+    def used(self) -> list[Card]:
+        """The cards that jobs may take. CUDA shows a process either whole cards or one slice."""
+        cards = self.visible.likely
+        if self.chosen_index is not None:
+            return cards[self.chosen_index :][:1]
+        chosen = choose_cards(cards, self.survey, self.need_gb, may_share=self.names is not None)
+        whole = [card for card in chosen if not card.is_slice]
+        return whole or sorted(chosen, key=lambda card: -card.memory_gb)[:1]
 
     @property
     def places(self) -> int:
-        """How many jobs can have a card of their own. CUDA shows a process only one MIG slice."""
-        has_slices = any(card.is_slice for card in self.used)
-        is_chosen = os.environ.get(CHOSEN_DEVICE, "cuda") != "cuda"
-        if has_slices or is_chosen:
-            return 1
+        """How many jobs can have a card of their own."""
+        if self.survey.silence and not self.survey.cards and self.chosen_index is None:
+            return max(sum(not name.startswith("MIG-") for name in self.names or ()), 1)
         return max(len(self.used), 1)
+
+    @property
+    def assumed(self) -> list[str]:
+        """What the choice has assumed, as sentences."""
+        cards = self.visible.likely
+        weighed = [card for card in cards if card in self.used or has_room(card, self.need_gb)]
+        said = describe_assumptions(weighed, self.used, self.survey)
+        return said if self.visible.is_certain else [GUESSED, *said]
 
     def describe(self) -> str:
         """Name the cards by their models."""
@@ -35,30 +81,55 @@ class Gpus(NamedTuple):
 
 @cache
 def find_gpus() -> Gpus:
-    """Ask the driver once. Busy cards are used only if the user has named them and no others."""
-    cards = list_cards()
-    idle = idle_cards(cards) if cards else []
-    if os.environ.get(CHOSEN_DEVICE, "").startswith("cuda:") or (
-        VISIBLE in os.environ and not idle
-    ):
-        return Gpus(cards, [])
-    return Gpus(idle, [card for card in cards if card not in idle])
+    """Ask the driver once, before the call has changed the variable or started a job."""
+    survey = take_survey()
+    index = os.environ.get(CHOSEN_DEVICE, "").removeprefix("cuda:")
+    names = visible_names() if VISIBLE in os.environ else None
+    chosen_index = int(index) if index.isdecimal() else None
+    return Gpus(survey, find_visible(survey.cards), names, chosen_index)
 
 
 def share_gpus(workflow: Any, on_gpu: bool) -> int:
     """Let a local call run a GPU job on each idle card, and return the threads of such a job.
 
     A limit from `--resources gpu=N` stays. A cluster's scheduler shares out its cards itself.
+    The jobs are not known yet, so `grant_cards` may lower the count.
     """
     granted = workflow.resource_settings
     if granted.nodes or not workflow.is_main_process:
         return MAX_THREADS
-    gpus = find_gpus() if on_gpu else Gpus([], [])
-    if gpus.used and gpus.busy:
-        os.environ[VISIBLE] = ",".join(card.uuid for card in gpus.used)
-    if workflow.global_resources.get("gpu").value is None:
-        workflow.register_resource("gpu", gpus.places)
+    if on_gpu and _wants_cuda():
+        _name_cards(find_gpus())
+    workflow.lrtl_counts_gpus = workflow.global_resources.get("gpu").value is None
+    if workflow.lrtl_counts_gpus:
+        workflow.register_resource("gpu", find_gpus().places if on_gpu and _wants_cuda() else 1)
     return min(max((granted.cores or 1) // gpu_jobs(workflow), 1), MAX_THREADS)
+
+
+def grant_cards(workflow: Any, jobs: Sequence[Job]) -> None:
+    """Tell the jobs of a local call their need and their cards, before the first one starts."""
+    has_begun = workflow.scheduler is not None
+    if workflow.resource_settings.nodes or has_begun or not _wants_cuda():
+        return
+    if not any(node.resources.get("gpu") for node in workflow.dag.needrun_jobs()):
+        return
+    gpus = find_gpus().suiting(jobs)
+    os.environ[NEED] = str(gpus.need_gb)
+    _name_cards(gpus)
+    if getattr(workflow, "lrtl_counts_gpus", False):
+        workflow.register_resource("gpu", gpus.places)
+
+
+def _name_cards(gpus: Gpus) -> None:
+    """Hide the cards that were not chosen from all jobs, also from those of the user's rules."""
+    # A guess could name an excluded card. The jobs ask CUDA, so they need no list to keep to it.
+    can_name = gpus.visible.is_certain and gpus.chosen_index is None
+    if can_name and 0 < len(gpus.used) < len(gpus.visible.likely):
+        os.environ[VISIBLE] = ",".join(card.uuid for card in gpus.used)
+
+
+def _wants_cuda() -> bool:
+    return (os.environ.get(CHOSEN_DEVICE) or "cuda").startswith("cuda")
 
 
 def gpu_jobs(workflow: Any) -> int:
@@ -67,12 +138,33 @@ def gpu_jobs(workflow: Any) -> int:
 
 
 def describe_use(at_once: int) -> list[str]:
-    """Say in one line which cards a call uses, if there are any."""
-    gpus = find_gpus()
+    """Say in one line which cards a call uses, if there are any, and what it has assumed."""
+    if not _wants_cuda():
+        return []
+    gpus = replace(find_gpus(), need_gb=stated_need())
+    jobs = "one job at a time" if at_once == 1 else f"up to {at_once} jobs at once"
+    if gpus.survey.silence and not gpus.survey.cards:
+        return [
+            f"{gpus.survey.silence}, so lrtl assumes idle GPUs for {jobs}. "
+            "`--resources gpu=N` sets that number."
+        ]
     if not gpus.used:
         return []
-    jobs = "one job at a time" if at_once == 1 else f"up to {at_once} jobs at once"
     if at_once < gpus.places:
         jobs += ", as `--resources gpu` or the profile has it"
-    left = f", and leaving {len(gpus.busy)} to other users" if gpus.busy else ""
-    return [f"Using {gpus.describe()} for {jobs}{left}."]
+    if gpus.chosen_index is not None:
+        return [f"Using {gpus.describe()} for {jobs}."]
+    return [" ".join([f"Using {gpus.describe()} for {jobs}{_describe_left(gpus)}.", *gpus.assumed])]
+
+
+def _describe_left(gpus: Gpus) -> str:
+    """Count the allowed cards that a call leaves alone, by the reason."""
+
+    def reason(card: Card) -> str:
+        if not has_room(card, gpus.need_gb):
+            return f"with less than {gpus.need_gb:.1f} GB free"
+        return "of MIG's slices" if card.is_slice else "to other users"
+
+    left = Counter(reason(card) for card in gpus.visible.likely if card not in gpus.used)
+    counts = " and ".join(f"{count} {why}" for why, count in left.items())
+    return f", and leaving {counts}" if left else ""

@@ -3,13 +3,15 @@
 import os
 import re
 from pathlib import Path
+from types import SimpleNamespace
 
 import pandas as pd
+import psutil
 import pytest
 
 from lrtl.machine import gpu
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.local_gpus import find_gpus
+from lrtl.workflow.local_gpus import describe_use, find_gpus
 from lrtl.workflow.planning import preflight
 from lrtl.workflow.planning.duration import describe_duration, on_cards, rates_of
 from lrtl.workflow.planning.graph import JobGraph
@@ -17,6 +19,7 @@ from tests.conftest import ROOT
 from tests.dry_runs import dry_run, forked
 
 PROGRAM = """#!/bin/sh
+sleep {seconds} >&- 2>&-
 case $1 in
 -L) echo '{listing}' ;;
 --query-gpu=*) echo '{cards}' ;;
@@ -28,6 +31,7 @@ SLICES = """GPU 0: NVIDIA A100 (UUID: GPU-0)
   MIG 1g.10gb     Device  1: (UUID: MIG-b)
 GPU 1: NVIDIA A100 (UUID: GPU-1)"""
 HIDDEN_PID = 2**22 + 1  # no process has it
+STRANGERS_PID = HIDDEN_PID + 1
 VIDEOS = "bear", "bmx-bumps", "cows", "dog", "goat", "hockey", "kite-surf", "libby", "car-shadow"
 FLOWS = [f"results/flow/davis/{name}/raft_large.zarr" for name in VIDEOS]
 
@@ -40,11 +44,18 @@ def machine(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path / "bin"), prepend=os.pathsep)
     monkeypatch.setattr(gpu, "torch_build", lambda: ("2+cu132", True))
     monkeypatch.setattr(gpu, "probe", lambda _: (None, []))
+    stranger, process = SimpleNamespace(username=lambda: "a stranger"), psutil.Process
+    known = SimpleNamespace(Error=psutil.Error)
+    known.Process = lambda pid=None: stranger if pid == STRANGERS_PID else process(pid)
+    monkeypatch.setattr("lrtl.machine.idle.psutil", known)
 
-    def describe(free, pids=(), listing="", name="NVIDIA A100"):
-        cards = (f"{n}, {name}, GPU-{n}, 580.65, 81920, {mib}, 8.0" for n, mib in enumerate(free))
-        processes = "\n".join(f"GPU-{card}, {pid}" for card, pid in pids)
-        text = PROGRAM.format(listing=listing, cards="\n".join(cards), processes=processes)
+    def describe(free, pids=(), listing="", name="NVIDIA A100", display=False, seconds=0):
+        """`pids` has a card's index, a process id, and optionally its MiB."""
+        cards = [f"{name}, GPU-{n}, 580.65, 81920, {mib}, 8.0" for n, mib in enumerate(free)]
+        cards = display * ["NVIDIA T400, GPU-d, 580.65, 4096, 3700, 7.5"] + cards
+        rows = "\n".join(f"{n}, {card}" for n, card in enumerate(cards))
+        processes = "\n".join(f"GPU-{n}, {pid}, {(*mib, '[N/A]')[0]}" for n, pid, *mib in pids)
+        text = PROGRAM.format(listing=listing, cards=rows, processes=processes, seconds=seconds)
         (tmp_path / "bin/nvidia-smi").write_text(text)
         (tmp_path / "bin/nvidia-smi").chmod(0o755)
         find_gpus.cache_clear()
@@ -72,9 +83,51 @@ def test_the_variable_limits_the_cards_and_may_name_a_busy_one(
 
 
 def test_a_call_stops_if_all_cards_are_busy(machine):
-    machine([80000], pids=[(0, HIDDEN_PID)])
+    machine([80000], pids=[(0, STRANGERS_PID)])
     (finding,) = preflight._check_gpu([], conda=False)
     assert finding.fatal and f"{gpu.VISIBLE}=GPU-0" in finding.fix
+
+
+@pytest.mark.parametrize(
+    ("process", "is_assumed"), [((HIDDEN_PID, 9000), True), ((STRANGERS_PID, 30), False)]
+)
+def test_a_hidden_process_or_a_daemon_stops_no_call(machine, process, is_assumed):
+    machine([70000], pids=[(0, *process)])
+    assert used() == ["GPU-0"] and not [*preflight._check_gpu([job_of("a")], conda=False)]
+    assert ("assumed" in describe_use(1)[0]) == is_assumed
+
+
+def test_a_card_that_the_user_has_filled_is_left_and_alone_stops_a_call(machine):
+    machine([1000, 80000], pids=[(0, os.getpid(), 80000)])
+    assert used() == ["GPU-1"]
+    machine([1000], pids=[(0, os.getpid(), 80000)])
+    (finding,) = preflight._check_gpu([], conda=False)
+    assert finding.fatal and "only 1.0" in finding.problem
+
+
+def test_an_index_among_different_cards_is_one_card(machine, monkeypatch):
+    monkeypatch.setenv(gpu.VISIBLE, "0")
+    machine(4 * [80000], pids=[(2, STRANGERS_PID)], display=True)
+    assert used() == ["GPU-0"] and "assumed" in describe_use(1)[0]
+
+
+def test_a_call_waits_for_a_slow_nvidia_smi_and_says_if_that_fails(machine, monkeypatch):
+    monkeypatch.setattr(gpu, "QUERY_SECONDS", 0.01)
+    machine(8 * [80000], pids=[(2, STRANGERS_PID)], seconds=0.1)
+    assert find_gpus().places == 7
+    monkeypatch.setattr(gpu, "PATIENT_SECONDS", 0.01)
+    monkeypatch.setenv(gpu.VISIBLE, "4,5,6")
+    find_gpus.cache_clear()
+    assert find_gpus().places == 3 and "assumes" in describe_use(3)[0]
+
+
+@pytest.mark.parametrize(
+    ("free", "mebibytes", "uuids"),
+    [([0, 80000], 100, ["GPU-1"]), ([0], 100, ["MIG-a"]), ([0], 30000, ["MIG-b"]), ([0], 5000, [])],
+)
+def test_a_slice_is_left_if_it_can_hold_another_users_process(machine, free, mebibytes, uuids):
+    machine(free, pids=[(0, STRANGERS_PID, mebibytes)], listing=SLICES)
+    assert used() == uuids
 
 
 def test_a_slice_has_its_own_memory(machine, monkeypatch):

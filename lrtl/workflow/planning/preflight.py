@@ -18,13 +18,14 @@ from lrtl.datasets.registry import is_benchmark
 from lrtl.files.sources import recorded, recorded_sha256
 from lrtl.machine import gpu
 from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR, bound_cores
+from lrtl.machine.idle import describe_refusal
 from lrtl.machine.packages import TRACKER_CODE
 from lrtl.settings.custom import KEYS, is_custom, why_missing
 from lrtl.settings.layers import FROM_CHECKOUT, ROOT
 from lrtl.settings.subcommands import step_of
 from lrtl.workflow.inputs.large_frames import missing_large_frames
 from lrtl.workflow.jobs import Job
-from lrtl.workflow.local_gpus import find_gpus
+from lrtl.workflow.local_gpus import CUDA_CONTEXT_GB, Gpus, find_gpus
 from lrtl.workflow.planning.cheaper import advise
 from lrtl.workflow.planning.costs import Estimate, estimate_job, hours_without_gpu, map_estimates
 from lrtl.workflow.planning.graph import JobGraph
@@ -39,7 +40,6 @@ CUDA_BUILD = re.compile(r"\bcu\d{3}\b")
 MAX_CPU_HOURS = 48
 BFLOAT16_CAPABILITY = 8.0  # Ampere
 NETWORK_EFFICIENCY = 0.5  # the speed of a network relative to a large matrix product
-CUDA_CONTEXT_GB = 1.5  # with workspaces and fragmentation, on top of the traced tensors
 
 
 class Finding(NamedTuple):
@@ -57,7 +57,7 @@ def preflight(
     on_cluster: bool = False,
     conda: bool = False,
     config: dict | None = None,
-    asks_servers: bool = False,
+    starts_now: bool = False,
 ) -> list[Finding]:
     """Check packages, downloads, GPU and disk, and look for a cheaper target.
 
@@ -68,18 +68,21 @@ def preflight(
         on_cluster: the jobs run on other machines, whose GPUs cannot be checked here.
         conda: the jobs run in conda environments, which bring their own packages.
         config: the call's, from which cheaper targets follow.
-        asks_servers: try the addresses of the downloads that tables need, if the call could start.
+        starts_now: it is no dry run. Then full cards stop the call, and the addresses of the
+            downloads that tables need are tried if nothing else does.
     """
     graph, estimates = JobGraph(jobs), map_estimates(estimate_job, jobs)
     findings = [] if conda else [*_missing_packages(graph)]
-    if on_gpu := [job for job in jobs if job.uses_gpu]:
-        findings += _check_cluster_build(conda) if on_cluster else _check_gpu(on_gpu, conda)
+    if (on_gpu := [job for job in jobs if job.uses_gpu]) and on_cluster:
+        findings += _check_cluster_build(conda)
+    elif on_gpu:
+        findings += _check_gpu(on_gpu, conda, starts_now)
     if missing := missing_large_frames(jobs):
         findings.append(Finding(*missing))
     if advice := config and advise(jobs, estimates, config):
         findings.append(Finding(advice[0], "\n  ".join(advice[1]), fatal=False, is_advice=True))
     findings = [*_with_one_remedy(findings), *_check_weights(jobs), *_check_disk(jobs, estimates)]
-    asks_servers = asks_servers and not any(finding.fatal for finding in findings)
+    asks_servers = starts_now and not any(finding.fatal for finding in findings)
     return [*findings, *(Finding(*missing) for missing in missing_files(graph, asks_servers))]
 
 
@@ -139,23 +142,22 @@ def _check_cluster_build(conda: bool) -> Iterator[Finding]:
         yield Finding(problem, gpu.install_command(gpu.suitable_build([]) or "cu126"))
 
 
-def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
+def _check_gpu(jobs: Sequence[Job], conda: bool, starts_now: bool = True) -> Iterator[Finding]:
     chosen = os.environ.get(CHOSEN_DEVICE, "")
     if chosen.startswith("mps") and any(job.step.trains_segmenter for job in jobs):
         yield Finding(f"Training needs float64, which {chosen} lacks.", f"set {CHOSEN_DEVICE}=cpu")
     if chosen and not chosen.startswith("cuda"):
         return
-    try:
-        cards = gpu.list_cards(patient=True)
-    except TimeoutError as silence:
-        cards = []
-        yield Finding(f"{silence}.", "check the driver if the jobs fail", fatal=False)
-    if (gpus := find_gpus()).busy and not gpus.used:
-        fix = f"wait, or share a card by naming it, as in {gpu.VISIBLE}={gpus.busy[0].uuid}"
-        yield Finding("Other users are working on all GPUs of this machine.", fix)
+    gpus = find_gpus().suiting(jobs)
+    cards = gpus.visible.possible
+    if gpus.visible.likely and not gpus.used and gpus.chosen_index is None:
+        problem, fix = describe_refusal(gpus.visible.likely, gpus.survey, gpus.need_gb)
+        yield Finding(
+            " ".join([f"No GPU is free: {problem}.", *gpus.assumed]), fix, fatal=starts_now
+        )
         return
     version, has_cuda = gpu.torch_build()
-    memory = [card.memory_gb for card in cards]
+    memory = [card.memory_gb for card in gpus.used]
     if conda:
         error = None if cards and gpu.suitable_build(cards) else "no suitable driver answers"
     elif has_cuda:
@@ -164,8 +166,8 @@ def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
     else:
         error = "it is a build without CUDA"
     if error is None:
-        yield from _check_gpu_memory(jobs, memory, cards)
-        yield from _check_bfloat16(jobs, cards)
+        yield from _check_gpu_memory(jobs, memory, gpus)
+        yield from _check_bfloat16(jobs, gpus.used)
         return
     has = f"{cards[0].name} (driver {cards[0].driver})" if cards else "a GPU"
     hours = _cpu_hours(jobs)
@@ -182,9 +184,7 @@ def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
     yield Finding(problem, fix, fatal=bool(chosen) or hours > MAX_CPU_HOURS, lacks_gpu=True)
 
 
-def _check_gpu_memory(
-    jobs: Sequence[Job], memory: list[float], cards: list[gpu.Card]
-) -> Iterator[Finding]:
+def _check_gpu_memory(jobs: Sequence[Job], memory: list[float], gpus: Gpus) -> Iterator[Finding]:
     needs: dict[str, float] = {}
     for job, estimate in zip(jobs, map_estimates(estimate_job, jobs), strict=True):
         need = (estimate.gpu_memory_gb or 0) + CUDA_CONTEXT_GB
@@ -195,7 +195,7 @@ def _check_gpu_memory(
             problem = f"`{verb}` needs {need:.1f} GB of GPU memory, and the GPU has {largest:.1f}."
             lower = step_of(verb).lower or "network.input_size"
             yield Finding(problem, f"lower {lower} in config.yaml, or use a larger GPU")
-    free, need = max((card.free_gb for card in cards), default=0), max(needs.values())
+    free, need = max((card.free_gb for card in gpus.used), default=0), max(needs.values())
     if 0 < free < need <= largest:
         problem = f"The jobs need {need:.1f} GB of GPU memory, and only {free:.1f} are free."
         yield Finding(problem, "end the programs that `nvidia-smi` lists", fatal=False)
