@@ -7,7 +7,6 @@ files of a folder.
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
-from statistics import median_low
 from typing import NamedTuple, Self
 
 import numpy as np
@@ -16,9 +15,11 @@ from lrtl.datasets.clips import Shot
 from lrtl.inference.survey import find_pauses
 from lrtl.media.bursts import corrected_times
 from lrtl.media.decoding import Frame, frame_names, time_source
-from lrtl.media.numbering import MAX_JITTER, read_numbering
+from lrtl.media.numbering import read_numbering
+from lrtl.media.series import MAX_JITTER, mean_step
 
 MIN_SINGLE_STEPS = 0.2  # fraction of a counter's steps in which no frame is missing
+RATE_TOLERANCE = 0.05  # relative error of a rate that is measured on rounded times
 
 
 class FrameClock(NamedTuple):
@@ -37,7 +38,7 @@ class FrameClock(NamedTuple):
             corrected = corrected_times(clip)
             return cls(corrected and [corrected[number] for number in shot.numbers])
         if clip.is_dir():
-            in_clip = frame_slots([*frame_names(clip)])
+            in_clip = frame_slots([*frame_names(clip)], fps)
             if in_clip[shot.last] != shot.last:
                 slots = [in_clip[number] for number in shot.numbers]
         if not fps:
@@ -68,22 +69,28 @@ def stamped[F: Frame | np.ndarray](
         yield replace(frame, time=times[t]) if times and isinstance(frame, Frame) else frame
 
 
-def frame_slots(names: list[str]) -> list[int]:
-    """Find the slot of each frame of a folder, given their names.
+def frame_slots(names: list[str], fps: float | None = None) -> list[int]:
+    """Find the slot of each frame of a folder, given their names and `--fps`.
 
     >>> frame_slots(["a10", "a20", "a30", "a70"]), frame_slots(["x", "y"])
     ([0, 1, 2, 6], [0, 1])
     """
-    steps = np.diff(exact_slots(names))
+    steps = np.diff(exact_slots(names, fps))
     return [0, *np.where(steps > MAX_JITTER, steps.round(), 1).astype(int).cumsum().tolist()]
 
 
-def exact_slots(names: list[str]) -> np.ndarray:
+def exact_slots(names: list[str], fps: float | None = None) -> np.ndarray:
     """Divide the numbers in the names of frames by their step, which may leave fractions."""
-    if not (numbers := read_numbering(names).numbers):
+    numbers, period, *_ = read_numbering(names, fps)
+    if not numbers:
         return np.arange(len(names), dtype=float)
     counted = np.array([number - numbers[0] for number in numbers], float)
     steps = np.diff(counted)
     least = max(steps.min(), 1)
     is_counter = not (steps % least).any() and np.mean(steps == least) >= MIN_SINGLE_STEPS
-    return counted / (least if is_counter else max(median_low(steps.tolist()), 1))
+    if is_counter:
+        return counted / least
+    slots = counted / max(mean_step(numbers), 1)
+    if period and fps and abs(fps * period - 1) < RATE_TOLERANCE:
+        return slots * fps * period  # a long pause would multiply the error of the mean
+    return slots

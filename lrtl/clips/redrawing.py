@@ -26,7 +26,8 @@ from lrtl.clips.shot_data.updating import (
 from lrtl.clips.shots import ShotReader
 from lrtl.datasets.clips import Shot
 from lrtl.media.bursts import find_bursts
-from lrtl.media.decoding import frame_times
+from lrtl.media.decoding import frame_names, frame_times
+from lrtl.media.numbering import read_numbering
 
 RETIMED = "They are corrected. To link its ids by them too, segment it into a new folder."
 
@@ -84,6 +85,8 @@ def _corrected_clock(data: ShotData, shot: Shot) -> FrameClock | None:
     assert data.timeline is not None
     clip, (times, slots) = Path(shot.clip), (data.timeline.times, data.timeline.slots)
     if clip.is_dir() and slots is not None:
+        if read_numbering([*frame_names(clip)]).problem:
+            return None  # the stored reading may be the right one
         clock = FrameClock.of(shot, data.record["settings"].get("fps"))
         clock = clock._replace(slots=clock.slots or [])
         return None if clock == (times, slots) else clock

@@ -17,8 +17,9 @@ from lrtl.clips.survey import Selection, Surveys, parse_range
 from lrtl.datasets.clips import Shot
 from lrtl.media.bursts import corrected_times, find_bursts
 from lrtl.media.decoding import frame_names, time_source, times_of
-from lrtl.media.numbering import MAX_JITTER, read_numbering, uneven_steps
+from lrtl.media.numbering import read_numbering
 from lrtl.media.pictures import is_picture
+from lrtl.media.series import MAX_JITTER, uneven_steps
 
 Times = str | tuple[float | None, float | None]
 Frames = str | slice | range | tuple[int, int | None]
@@ -98,10 +99,10 @@ class Timing(NamedTuple):
         if self.selects and not self.rate_of(clip):
             times = corrected_times(clip) or times_of(clip)
         elif self.selects and self.fps and clip.is_dir():
-            times = [slot / self.fps for slot in frame_slots([*frame_names(clip)])]
+            times = [slot / self.fps for slot in frame_slots([*frame_names(clip)], self.fps)]
         selection = self.select(selection, clip, times)
         if self.fps and clip.is_dir():
-            _check_steps(clip, selection.end, self.fps)
+            check_steps([*frame_names(clip)], selection.end, self.fps, clip)
         return selection
 
     def select(
@@ -160,16 +161,18 @@ def parse_frames(frames: Frames, timing: Timing, name: str = "--frames") -> tupl
     return first, end
 
 
-def _check_steps(folder: Path, end: int | None, fps: float) -> None:
+def check_steps(names: list[str], end: int | None, fps: float, folder: Path) -> None:
     """Raise ValueError if a folder's numbers do not tell the time of its frames before `end`."""
-    names = [*frame_names(folder)]
-    numbers, period, _, problem = read_numbering(names)
+    numbers, period, _, problem, may_pause = read_numbering(names, fps)
     if problem:
         raise ValueError(f"{folder}: {problem}, so --fps would give wrong times. {RENAME}")
-    if period and _contradicts(fps, period) and uneven_steps(numbers[:end]):
-        remedy = f"give --fps {1 / period:.6g}, or number the files by their frames"
-        raise ValueError(f"{folder}: its frames are dated {period:g} s apart, with gaps; {remedy}")
-    for after in np.flatnonzero(np.diff(exact_slots(names)[:end]) < 1 / MAX_JITTER)[:1] + 1:
+    if period and _contradicts(fps, period) and (may_pause or uneven_steps(numbers[:end])):
+        raise ValueError(
+            f"{folder}: its frames are dated {period:g} s apart, so --fps {fps:g} would give wrong "
+            f"times at their gaps. If the names hold the frames' times, give --fps {1 / period:.6g}"
+            ". If they end in a counter, name the files by their frame numbers alone."
+        )
+    for after in np.flatnonzero(np.diff(exact_slots(names, fps)[:end]) < 1 / MAX_JITTER)[:1] + 1:
         raise ValueError(
             f"{folder}: the numbers of its frames have an uneven step between {names[after - 1]} "
             f"and {names[after]}, so --fps would give wrong times. Number the files by their "
@@ -183,7 +186,7 @@ def _contradicts(fps: float, period: float) -> bool:
 
 def _explain_names(folder: Path, fps: float | None) -> None:
     """Say how the names of a folder's frames are read, unless they simply count them."""
-    _, period, note, problem = read_numbering([*frame_names(folder)])
+    _, period, note, problem, _ = read_numbering([*frame_names(folder)], fps)
     if problem:
         logger.warning(f"{folder}: {problem}. {RENAME}")
     if note:

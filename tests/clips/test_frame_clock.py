@@ -21,6 +21,7 @@ from lrtl.figures.videos import write_video
 from lrtl.inference.survey import find_pauses
 from lrtl.media import copying
 from lrtl.media.bursts import spread_bursts
+from lrtl.media.numbering import Numbering
 from tests.clips.export.outputs import frames, picture
 from tests.clips.fakes import square_result
 from tests.clips.helpers import OUT, segment, warnings
@@ -186,3 +187,14 @@ def test_frames_whose_names_sort_against_their_dates_get_no_times(linked, caplog
         segment(clip, fps=1, no_cuts=True)
     segment(clip, no_cuts=True)
     assert "year first" in warnings(caplog) and linked == [(None, {})]
+
+
+@pytest.mark.long
+def test_gaps_that_an_earlier_release_missed_are_restored(linked, caplog, monkeypatch):
+    clip = frames(Path("a"), [f"VID_20260314_120000_{n}.png" for n in (1, 2, 3, 11, 12)])
+    with monkeypatch.context() as patch:  # as 0.14.0 read it
+        patch.setattr(frame_clock, "read_numbering", lambda *_: Numbering())
+        segment(clip, fps=10, no_cuts=True)
+    assert exported_times() == [0, 0.1, 0.2, 0.3, 0.4]
+    segment(clip, fps=10, no_cuts=True)
+    assert exported_times() == [0, 0.1, 0.2, 1, 1.1] and "wrong times" in warnings(caplog)

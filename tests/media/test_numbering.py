@@ -2,12 +2,16 @@
 
 import random
 from datetime import datetime, timedelta
+from pathlib import Path
 
 import numpy as np
 import pytest
 
+from lrtl.clips.frame_clock import frame_slots
+from lrtl.clips.timing import check_steps
 from lrtl.files.images import natural
 from lrtl.media.numbering import gaps, read_numbering
+from tests.media import frame_names
 
 WITH_SECONDS = [
     "%Y%m%d%H%M%S",
@@ -104,3 +108,51 @@ def test_counters_with_gaps_stay_counters(pattern):
 
 def test_trials_and_their_frames_are_no_times():
     assert not read_numbering([f"01_{a:02d}_{b:02d}" for a in (1, 2) for b in range(30)]).numbers
+
+
+def slots_at(fps, names):
+    check_steps(names, None, fps, Path("clip"))
+    return frame_slots(names, fps)
+
+
+@pytest.mark.parametrize("kind", frame_names.KINDS)
+@pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 60), marks=pytest.mark.long)])
+def test_generated_names_give_their_true_times(kind, seeds):
+    for seed in seeds:
+        names, slots, fps = frame_names.record(kind, seed)
+        assert names == sorted(names, key=natural)
+        try:
+            assert slots_at(fps, names) == slots, (seed, names)
+        except ValueError as error:  # a whole second without frames may be a pause of the counter
+            assert kind is frame_names.place_in_each_second, (seed, error)
+            assert max(np.diff(slots)) > fps and "times" in str(error) and "count" in str(error)
+
+
+@pytest.mark.parametrize(
+    "start",
+    ["VID_20260314_120000_", "20260314_1200_", "20260314_12_", "2026-03-14 12-00_", "20260314_000"],
+)
+@pytest.mark.parametrize("digits", [0, 3, 4, 6])
+def test_a_counter_behind_a_start_time_keeps_its_gaps(start, digits):
+    numbers = [*range(1, 13), *range(23, 35)]
+    names = [start + str(n).zfill(digits) for n in numbers]
+    assert slots_at(25, names) == [n - 1 for n in numbers]
+
+
+def test_names_whose_two_readings_differ_are_refused():
+    across_a_minute = [f"20260314_{n:06d}" for n in (1, 2, 3, 101, 102)]
+    paused = [f"20260314_12{n // 3 * 5:02d}00_{n:04d}" for n in range(6)]
+    bursts = [f"20260314_12{n // 3 * 5:02d}00_{n:04d}" for n in range(12)]
+    for names in (across_a_minute, paused, bursts):
+        with pytest.raises(ValueError, match=r"count.*time|time.*count"):
+            slots_at(25, names)
+
+
+def test_a_time_behind_a_counter_shows_a_pause():
+    names = [f"{n}_20260314_1200{second:02d}" for n, second in enumerate([0, 2, 4, 20, 22])]
+    assert slots_at(0.5, names) == [0, 1, 2, 10, 11]
+
+
+def test_decimals_without_their_zeros_sort_against_their_times():
+    names = sorted((str(round(1_773_532_790 + n / 25, 2)) for n in range(60)), key=natural)
+    assert "earlier than" in read_numbering(names).problem
