@@ -1,4 +1,4 @@
-"""Give a CPU build of torch two simulated CUDA devices that compute real values.
+"""Give torch, in a CPU or a CUDA build, two simulated CUDA devices that compute real values.
 
     python -m tests.simulated_cuda snakemake --cores 1 results/davis_table.csv
     python -m tests.simulated_cuda python -m bench.device --short

@@ -1,6 +1,7 @@
-// Register CUDA devices with a CPU build of torch. Their tensors live in the host's memory.
+// Register CUDA devices with torch, in place of any real ones. Their memory is the host's.
 
 #include <ATen/detail/CUDAHooksInterface.h>
+#include <ATen/native/transformers/attention.h>
 #include <c10/core/CPUAllocator.h>
 #include <c10/core/impl/DeviceGuardImplInterface.h>
 #include <torch/library.h>
@@ -77,7 +78,13 @@ struct CUDAHooks : at::CUDAHooksInterface {
     return Pinned::sizes.count(data);
   }
 };
-namespace at { REGISTER_CUDA_HOOKS(CUDAHooks); }
+namespace at {
+C10_REGISTER_CLASS_WITH_PRIORITY(CUDAHooksRegistry, CUDAHooks, REGISTRY_PREFERRED, ::CUDAHooks);
+}
+
+// A CUDA build would ask the driver which fused attention to use.
+static const bool has_no_fused_attention =
+    (at::native::_fused_sdp_choice_stub.set_cuda_dispatch_ptr(nullptr), true);
 
 // Make a tensor that shares the memory of another, and claims to be on a device.
 struct Owner { Storage storage; int64_t counted; };

@@ -1,5 +1,6 @@
 """CUDA kernels that check CUDA's rules, and then run the CPU's kernel on the same memory."""
 
+import warnings
 from collections.abc import Callable, Sequence
 from functools import cache, partial
 from typing import Any
@@ -28,16 +29,17 @@ class Kernels:
     def __init__(self, current_device: Callable[[], int], generator: torch.Generator) -> None:
         self.current_device, self.generator = current_device, generator
         self.registered = torch.library.Library("aten", "IMPL")
-        on_cpu = torch._C._dispatch_get_registrations_for_dispatch_key("CPU")
-        names = [name.removeprefix("aten::") for name in on_cpu if name.startswith("aten::")]
-        for name in (*names, *ALSO_REPLACED):
-            self.registered.impl(name, partial(self._run, name), "CUDA")
+        names = _with_kernel("CPU") | {*ALSO_REPLACED}
+        with warnings.catch_warnings(action="ignore"):  # that a CUDA build's kernels are replaced
+            for name in _with_kernel("CUDA") - names:
+                self.registered.impl(name, partial(_run_generic, name), "CUDA")
+            for name in names:
+                self.registered.impl(name, partial(self._run, name), "CUDA")
 
     def _run(self, name: str, /, *arguments: Any, **options: Any) -> Any:
         (base, operation), current = _operation(name), self.current_device()
         if base in METADATA:
-            keys = torch._C.DispatchKeySet(torch._C.DispatchKey.CPU)
-            return operation.redispatch(keys, *arguments, **options)
+            return _run_generic(name, *arguments, **options)
         schema = operation._schema.arguments
         named = dict(zip((one.name for one in schema), arguments, strict=False)) | options
         written = {one.name for one in schema if one.alias_info and one.alias_info.is_write}
@@ -71,6 +73,18 @@ class Kernels:
         finally:
             self.generator.set_state(host.get_state())
             host.set_state(before)
+
+
+def _with_kernel(backend: str) -> set[str]:
+    """Name the operations that have a kernel of their own for a backend."""
+    names = torch._C._dispatch_get_registrations_for_dispatch_key(backend)
+    return {name.removeprefix("aten::") for name in names if name.startswith("aten::")}
+
+
+def _run_generic(name: str, /, *arguments: Any, **options: Any) -> Any:
+    """Run an operation whose kernel for CPUs suits any device."""
+    keys = torch._C.DispatchKeySet(torch._C.DispatchKey.CPU)
+    return _operation(name)[1].redispatch(keys, *arguments, **options)
 
 
 @cache

@@ -10,8 +10,6 @@ from pathlib import Path
 
 from filelock import FileLock
 
-from lrtl.machine.gpu import torch_build
-
 HERE = Path(__file__).parent
 
 
@@ -21,9 +19,6 @@ def missing_requirement() -> str | None:
         return "the simulated CUDA devices need Linux"
     if not shutil.which("g++"):
         return "the simulated CUDA devices need g++"
-    version, is_for_gpus = torch_build()
-    if is_for_gpus:
-        return f"the simulated CUDA devices need a CPU build of torch, not {version}"
     return None
 
 

@@ -17,8 +17,11 @@ class TorchFinder:
         execute = spec.loader.exec_module
 
         def exec_module(torch: ModuleType) -> None:
-            # torch looks for CUDA's hooks once, during its import. So the library comes first.
-            ctypes.CDLL(str(Path(spec.origin).with_name("lib") / "libtorch_cpu.so"))
+            # torch looks for CUDA's hooks once, during its import. So the library comes before
+            # that, but after the libraries of a CUDA build, whose registrations it replaces.
+            folder = Path(spec.origin).with_name("lib")
+            ctypes.CDLL(str(folder / "libtorch_global_deps.so"), ctypes.RTLD_GLOBAL)
+            ctypes.CDLL(str(folder / "libtorch.so"))
             library = ctypes.CDLL(os.environ["SIMULATED_CUDA_LIBRARY"])
             execute(torch)
             from tests.simulated_cuda.runtime import Runtime
