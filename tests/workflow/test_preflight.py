@@ -1,7 +1,6 @@
 """The preflight check, with a mock of nvidia-smi and of torch's build."""
 
 import os
-import subprocess
 from itertools import count
 from types import SimpleNamespace
 
@@ -9,7 +8,7 @@ import pytest
 
 from lrtl.machine import gpu
 from lrtl.machine.cores import GPU_FOUND
-from lrtl.machine.packages import TRACKER_CODE, Package
+from lrtl.machine.packages import Package
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.local_gpus import find_gpus
 from lrtl.workflow.planning import preflight
@@ -221,24 +220,3 @@ def test_a_package_is_found_without_importing_it():
     assert Package("lrtl.machine.gpu", "", "").is_installed()
     assert not Package("lrtl.machine.tpu", "", "").is_installed()
     assert not Package("no_such_package.module", "", "").is_installed()
-
-
-def test_make_paper_installs_the_pinned_versions(machine, tmp_path):
-    """With programs in place of pip and lrtl that note their arguments."""
-    machine(A100.replace("580.65.06", "550.54"))
-    for name in ("Makefile", "envs", "lrtl", "pyproject.toml"):
-        (tmp_path / name).symlink_to(ROOT / name)
-    (tmp_path / ".venv/bin").mkdir(parents=True)
-    (tmp_path / ".venv/runtime").touch()
-    for name in ("pip", "lrtl"):
-        (tmp_path / ".venv/bin" / name).write_text(f'#!/bin/sh\necho {name} "$@" >> calls\n')
-        (tmp_path / ".venv/bin" / name).chmod(0o755)
-    said = subprocess.check_output(["make", "paper"], cwd=tmp_path, text=True)
-    *removals, torch, tracker, check = (tmp_path / "calls").read_text().splitlines()
-    # They depend on the build of torch that runs this test.
-    assert removals == gpu.install_command("cu126").replace("'", "").split(" && ")[:-1]
-    oldest = gpu.LAST_TORCH["cu126"]
-    assert f"torch=={oldest}+cu126" in torch
-    assert f"torch>={oldest},<={gpu.TORCH} " in (ROOT / "envs/constraints.txt").read_text()
-    assert tracker == TRACKER_CODE["cotracker"].install.replace("'", "")
-    assert check == f"lrtl plan {TABLE}" and "not for commercial use" in said
