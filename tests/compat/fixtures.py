@@ -19,10 +19,10 @@ VERSIONS = {
     **{FIRST: "pre-release", "4562a2a": "0.1.0", "abf4160": "0.2.0", "ba45d60": "0.3.0"},
     **{"9e50369": "0.4.0", "51f02d0": "0.5.0", "3de4ff5": "0.6.0", "9614b3d": "0.7.0"},
     **{"7ab4b7b": "0.8.0", "0fcc195": "0.9.0", "9b3e7d0": "0.10.0"},
-    **{"a9c3571": "0.11.0", "e513a35": "0.12.0", "8e39727": "0.13.0"},
+    **{"a9c3571": "0.11.0", "e513a35": "0.12.0", "8e39727": "0.13.0", "a6ab856": "0.14.0"},
 }
 COMMITS = [*VERSIONS]
-PROMISED = "8e39727"  # the programs of its docs keep working
+PROMISED = "a6ab856"  # the programs of its docs keep working
 DEMOS = {FIRST: "format1.tar.xz", "4562a2a": "format2.tar.xz"}  # of the first release of a format
 RUN = "results/runs/demo/lrtl/seed0"
 SEQUENCE = "results/datasets/demo/comet"

@@ -13,7 +13,7 @@ It writes those of these files that `releases/COMMIT/` lacks, all from synthetic
   `mine_predicted`. `extra/predicted` has the masks of `lrtl predict`.
 - `segment.tar.xz`: a clip, and the output folder of `lrtl segment`, with ids.
 
-Releases before 0.13.0 keep only their stored data. The first two have their demos in
+Releases before 0.14.0 keep only their stored data. The first two have their demos in
 `format1.tar.xz` and `format2.tar.xz`, and their output folders in `data/`.
 """
 

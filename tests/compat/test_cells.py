@@ -1,4 +1,4 @@
-"""A cell that 0.13.0 filled has the same value today, given the same scores."""
+"""A cell that 0.14.0 filled has the same value today, given the same scores."""
 
 import pytest
 

@@ -3,7 +3,6 @@
 import json
 import re
 import shutil
-from itertools import product
 
 import pytest
 import yaml
@@ -64,8 +63,7 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
         for run, settings in was["runs"].items():
             keys = differences(describe_run(config, *run.split()), settings)
             changed |= {(preset, key) for key in keys}
-    precisions = product(["paper", "gpu"], ["flow.precision", "tracks.precision"])
-    assert changed == {*precisions, ("paper", "tracks.auxiliary"), ("paper", "training.precision")}
+    assert changed == set()
 
 
 def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():

@@ -1,4 +1,4 @@
-"""A researcher's programs give the values and gradients that they gave with 0.13.0."""
+"""A researcher's programs give the values and gradients that they gave with 0.14.0."""
 
 import numpy as np
 import pytest

@@ -1,4 +1,4 @@
-"""The public surface of 0.13.0 is still there, and asks for nothing more."""
+"""The public surface of 0.14.0 is still there, and asks for nothing more."""
 
 import re
 from typing import get_type_hints
