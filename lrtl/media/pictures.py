@@ -7,6 +7,7 @@ one range, that of all its pages, so that brightness does not flicker.
 import struct
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
+from functools import reduce
 from itertools import accumulate
 from pathlib import Path
 
@@ -17,6 +18,7 @@ from PIL import Image, ImageOps, TiffImagePlugin, UnidentifiedImageError
 from lrtl.files.images import UNREADABLE, open_image
 from lrtl.files.limits import TooLarge, check_frames, check_pixels
 from lrtl.media.contents import check_there, remedy_of
+from lrtl.media.depth import FULL, Ends, Levels
 from lrtl.media.streams import Say
 from lrtl.media.videos import ArrayPixels, Stored, on_grey
 
@@ -28,8 +30,6 @@ STREAMS = (".mjpeg", ".mjpg")  # JPEG after JPEG, of which Pillow sees the first
 PAGED = ("TIFF", "PNG", "WEBP", "AVIF", "GIF")  # formats whose further pictures are a clip
 PAGE, WIDTH, HEIGHT, ORIENTATION, SIGN = 254, 256, 257, 274, 339  # tags of TIFF
 SMALL_OR_MASK = 5  # bits of PAGE of what is no page
-FULL = 65535  # white of 16 bits
-CUT = (0.01, 99.99)  # percentiles of a page between which its values are told apart
 
 
 def is_picture(path: Path) -> bool:
@@ -153,7 +153,7 @@ def stored_pictures(paths: list[Path], say: Say, first: int = 0) -> Iterator[Sto
         if not isinstance(values, str)
     ]
     clip = paths[0] if len(paths) == 1 else paths[0].parent
-    ends = _range(np.array(deep), clip, say) if deep else (0, FULL)
+    levels = _range(deep, clip, say) if deep else Levels()
     times, skipped = (page_times(clip), 0) if len(paths) == 1 else (None, first)
     pages = (
         page
@@ -165,7 +165,7 @@ def stored_pictures(paths: list[Path], say: Say, first: int = 0) -> Iterator[Sto
         if isinstance(page, str):
             yield Stored(number, time, None, page)
         else:
-            yield Stored(number, time, ArrayPixels(_shown(page, *ends)))
+            yield Stored(number, time, ArrayPixels(_shown(page, levels)))
 
 
 def _pages(path: Path, deep: bool, first: int = 0) -> Iterator[np.ndarray | str]:
@@ -231,45 +231,36 @@ def _upright(image: Image.Image, page: int) -> Image.Image:
     return ImageOps.exif_transpose(image)
 
 
-def _shown(values: np.ndarray, low: float, high: float) -> np.ndarray:
-    """Deep values as RGB (H, W, 3) uint8: `low` is black and `high` white."""
+def _shown(values: np.ndarray, levels: Levels) -> np.ndarray:
+    """Deep values as RGB (H, W, 3) uint8."""
     if values.dtype == np.uint8:
         return values
-    if (low, high) == (0, FULL) and values.dtype.kind == "u":
-        grey = (values // 257).astype(np.uint8)
-    else:
-        scaled = (values.astype(np.float64) - low) * (255 / (high - low) if high > low else 0)
-        grey = scaled.clip(0, 255).round().astype(np.uint8)
-    if values.ndim == 2:
-        return np.repeat(grey[..., None], 3, -1)
-    if values.shape[-1] < 4:
-        return np.ascontiguousarray(grey[..., :3])
+    colours = np.ascontiguousarray(levels.apply(values if values.ndim == 2 else values[..., :3]))
+    if values.ndim == 2 or values.shape[-1] < 4:
+        return colours
     white = 1 if values.dtype.kind == "f" else np.iinfo(values.dtype).max
-    return on_grey(grey[..., :3], (values[..., 3] / white).clip(0, 1))
+    return on_grey(colours, (values[..., 3] / white).clip(0, 1))
 
 
-def _ends(values: np.ndarray, path: Path) -> tuple[float, ...]:
-    """Percentiles of a page's deep values, between which most lie, and the least and the most."""
+def _ends(values: np.ndarray, path: Path) -> Ends:
     colours = values if values.ndim == 2 else values[..., :3]
     unknown = np.count_nonzero(~np.isfinite(colours))
     if unknown:
         raise ValueError(f"{path} has {unknown} NaN values; replace them")
-    return (*np.percentile(colours, CUT), colours.min(), colours.max())
+    return Ends.of(colours)
 
 
-def _range(ends: np.ndarray, clip: Path, say: Say) -> tuple[float, float]:
-    """What is black and what is white in a clip, by the `_ends` of its deep pages (F, 4).
+def _range(pages: list[Ends], clip: Path, say: Say) -> Levels:
+    """What is black and what is white in a clip, by the `_ends` of its deep pages.
 
     Where values take half of 16 bits or more these are left as they are.
     """
-    low, high = ends[:, 0].min(), ends[:, 1].max()
-    if low == high:
-        low, high = ends[:, 2].min(), ends[:, 3].max()
-    sixteen = (ends[:, 2:] % 1 == 0).all() and ends[:, 2].min() >= 0 and ends[:, 3].max() <= FULL
-    if sixteen and high - low > FULL / 2:
-        return 0, FULL
-    say(f"{clip}: values of more than 8 bits, {low:g} is read as black, {high:g} as white")
-    return float(low), float(high)
+    ends = reduce(Ends.joined, pages)
+    whole = all(page.least.is_integer() and page.most.is_integer() for page in pages)
+    if whole and ends.least >= 0 and ends.most <= FULL and ends.levels.is_wide():
+        return Levels()
+    say(f"{clip}: {ends.levels.describe()}")
+    return ends.levels
 
 
 def _grey_mode(path: Path) -> bool:

@@ -1,23 +1,24 @@
 """Read a video as a player shows it: cropped, upright, and with its rate and pixel aspect."""
 
-import threading
 from collections.abc import Iterator
 from contextlib import suppress
 from fractions import Fraction
-from functools import lru_cache
+from functools import cache, partial
 from pathlib import Path
-from typing import Any, Literal, NamedTuple, Protocol
+from typing import Literal, NamedTuple, Protocol
 
 import av
 import numpy as np
 from av.sidedata.sidedata import SideDataContainer
-from av.video.reformatter import VideoReformatter
 
 from lrtl.files.images import resize_frame
 from lrtl.files.limits import check_pixels
 from lrtl.media.containers import Crop, read_crop
 from lrtl.media.contents import check_there, remedy_of
+from lrtl.media.converting import chroma_grid, convert
 from lrtl.media.damage import decode_stream
+from lrtl.media.deep_videos import deep_values, is_deep, levels_of
+from lrtl.media.depth import Levels
 from lrtl.media.hdr import is_hdr, tone_map
 from lrtl.media.index import index_of
 from lrtl.media.streams import (
@@ -78,6 +79,7 @@ class VideoPixels(NamedTuple):
     frame: av.VideoFrame
     crop: Crop | None
     matrix: np.ndarray
+    levels: Levels | None = None  # of a frame of more than 8 bits, unless FFmpeg converts it
 
     @property
     def stored_size(self) -> tuple[int, ...]:
@@ -88,14 +90,15 @@ class VideoPixels(NamedTuple):
     def is_plain(self) -> bool:
         """Whether a player shows the frame as it is stored."""
         frame, is_upright = self.frame, np.array_equal(self.matrix, np.eye(2))
-        return is_upright and not self.crop and _is_opaque(frame) and not is_hdr(frame)
+        is_converted = is_hdr(frame) or self.levels is not None
+        return is_upright and not self.crop and _is_opaque(frame) and not is_converted
 
     def rgb(self, size: tuple[int, int] | None = None) -> np.ndarray:
         """Convert to upright RGB (H, W, 3) uint8, at the full size or at `size` (H, W)."""
         if size and size != self.stored_size and self.is_plain:
             return convert(self.frame, "rgb24", size).to_ndarray()
-        picture = _rgb(self.frame)
-        picture = self.crop.apply(picture, _chroma_grid(self.frame)) if self.crop else picture
+        picture = _rgb(self.frame, self.levels)
+        picture = self.crop.apply(picture, chroma_grid(self.frame)) if self.crop else picture
         return ArrayPixels(upright(picture, self.matrix)).rgb(size)
 
 
@@ -108,16 +111,6 @@ class Stored(NamedTuple):
     damage: str | None = None
 
 
-class _Converters(threading.local):
-    """FFmpeg's converters, which are slow to set up and cannot be shared between threads."""
-
-    def __init__(self) -> None:
-        self.of = lru_cache(maxsize=8)(lambda *formats: VideoReformatter())
-
-
-_converters = _Converters()
-
-
 class LostEnd(EOFError):
     """The end of a video is missing."""
 
@@ -125,22 +118,25 @@ class LostEnd(EOFError):
 def read_video(path: Path, say: Say, cropped: bool = True, first: int = 0) -> Iterator[Stored]:
     """Yield the frames of a video from `first` or an earlier one, damaged frames included.
 
-    HDR is tone mapped. The container's crop is applied, unless `cropped` is false.
+    HDR is tone mapped, and other values of more than 8 bits are scaled as those of images are.
+    The container's crop is applied, unless `cropped` is false.
 
     Raises:
         ValueError: the file holds no video that can be decoded.
         TooLarge: a ValueError too; the video exceeds a limit.
         LostEnd: after the last frame, if the file is truncated.
     """
-    is_first = True
+    is_first, own_levels = True, cache(partial(levels_of, path))
     try:
         with open_video(path) as container:
             stream, index = shown_stream(container, path, say), index_of(path)
             crop = read_crop(path, stream.index) if cropped else None
             for number, time, frame, damage in decode_stream(container, stream, index, first):
-                pixels = None if frame is None else VideoPixels(frame, crop, _matrix(frame))
-                if pixels:
-                    check_pixels(pixels.frame.width, pixels.frame.height, path)
+                pixels = None
+                if frame is not None:
+                    check_pixels(frame.width, frame.height, path)
+                    levels = own_levels() if is_deep(frame.format) else None
+                    pixels = VideoPixels(frame, crop, _matrix(frame), levels)
                     if is_first:
                         _report_conversions(pixels, path, say)
                     is_first = False
@@ -238,20 +234,11 @@ def _mean_rates(times: np.ndarray, stated: list) -> list:
 def _report_conversions(pixels: VideoPixels, path: Path, say: Say) -> None:
     if is_hdr(pixels.frame):
         say(f"{path}: HDR video, converted to standard dynamic range")
+    elif pixels.levels and pixels.levels != Levels():
+        say(f"{path}: {pixels.levels.describe()}")
     angle = abs(np.degrees(np.arctan2(pixels.matrix[0, 1], pixels.matrix[0, 0])))
     if min(angle % 90, -angle % 90) > 1:
         say(f"{path}: a rotation of {angle:.0f} degrees is rounded to a quarter turn")
-
-
-def convert(
-    frame: av.VideoFrame, layout: str, size: tuple[int, int] | None = None, **colours: Any
-) -> av.VideoFrame:
-    """Convert a frame to a pixel format, and shrink it to `size` (H, W) by averaging."""
-    converter = _converters.of(frame.format.name, frame.height, frame.width, layout, size)
-    height, width, method = (*size, "AREA") if size else (None, None, None)
-    return converter.reformat(
-        frame, width, height, layout, interpolation=method, threads=1, **colours
-    )
 
 
 def upright(picture: np.ndarray, matrix: np.ndarray) -> np.ndarray:
@@ -275,7 +262,7 @@ def _is_opaque(frame: av.VideoFrame) -> bool:
     return not any(component.is_alpha for component in frame.format.components)
 
 
-def _rgb(frame: av.VideoFrame) -> np.ndarray:
+def _rgb(frame: av.VideoFrame, levels: Levels | None) -> np.ndarray:
     """Convert a frame to RGB (H, W, 3) uint8, with grey behind transparent pixels."""
 
     def pixels(layout: str) -> np.ndarray:
@@ -284,16 +271,14 @@ def _rgb(frame: av.VideoFrame) -> np.ndarray:
     opaque = _is_opaque(frame)
     if is_hdr(frame):
         colours = tone_map(pixels("rgb48le"), frame.color_trc, frame.color_primaries)
-        return colours if opaque else on_grey(colours, pixels("rgba")[..., 3] / 255)
-    if opaque:
+    elif levels:
+        colours = levels.apply(deep_values(frame))
+    elif opaque:
         return pixels("rgb24")
-    rgba = pixels("rgba")
-    return on_grey(rgba[..., :3], rgba[..., 3] / 255)
-
-
-def _chroma_grid(frame: av.VideoFrame) -> tuple[int, int]:
-    """Return the width and height, in pixels, of one chroma sample."""
-    return 4 // frame.format.chroma_width(4), 4 // frame.format.chroma_height(4)
+    else:
+        rgba = pixels("rgba")
+        return on_grey(rgba[..., :3], rgba[..., 3] / 255)
+    return colours if opaque else on_grey(colours, pixels("rgba")[..., 3] / 255)
 
 
 def _matrix(frame: av.VideoFrame) -> np.ndarray:
