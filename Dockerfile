@@ -26,5 +26,10 @@ RUN if [ -n "$CUDA" ]; then python -m lrtl.machine.gpu "$CUDA" > /tmp/torch.sh &
 RUN pip install --constraint envs/constraints.txt '.[backbones]' $PACKAGES
 RUN if [ "$COTRACKER" = yes ]; then pip install "$(grep -o 'git+.*' envs/cotracker.yaml)"; fi
 
+# Google's Kubernetes mounts the driver and nvidia-smi here, and tells no program about them.
+ENV LD_LIBRARY_PATH=/usr/local/nvidia/lib64 PATH=$PATH:/usr/local/nvidia/bin
+# Apptainer mounts the home folder, and passes on each variable that the image does not set.
+ENV PYTHONNOUSERSITE=1 PYTHONPATH="" PYTHONHOME=""
+
 WORKDIR /work
 CMD ["lrtl", "--help"]
