@@ -4,6 +4,7 @@ import logging
 import os
 from collections.abc import Callable
 from functools import cached_property, partial
+from pathlib import Path
 from typing import Any
 
 from lrtl.workflow.adapter.internals import (
@@ -17,7 +18,7 @@ from lrtl.workflow.planning.costs import time_limit
 from lrtl.workflow.slurm import requests
 from lrtl.workflow.slurm.job_states import Watch
 from lrtl.workflow.slurm.queued import note_call
-from lrtl.workflow.slurm.site_limits import Partitions, Refusals
+from lrtl.workflow.slurm.site_limits import GpuPartitions, Partitions, Refusals
 
 SCHEDULER_INTERNALS = ("running", "_executor")
 EXECUTOR_INTERNALS = (
@@ -62,8 +63,12 @@ class SlurmCall:
 
     @cached_property
     def _partitions(self) -> Partitions:
+        return Partitions(is_chosen_by_plugin=self._gpu_partitions is not None)
+
+    @cached_property
+    def _gpu_partitions(self) -> GpuPartitions | None:
         file = self.workflow.executor_settings.partition_config or os.getenv(PARTITION_FILE)
-        return Partitions(is_chosen_by_plugin=bool(file))
+        return GpuPartitions(Path(file)) if file else None
 
     def _run_as_site_asks(self, submit: Callable[[list[Any]], None], jobs: list[Any]) -> None:
         with as_workflow_error():
@@ -77,15 +82,20 @@ class SlurmCall:
         if self._partitions.of_user and not resources.get("slurm_partition"):
             resources["slurm_partition"] = self._partitions.of_user
         nodes = job.jobs if job.is_group() else [job]
-        if all(node in self.workflow.lrtl_adapter.described for node in nodes):
+        is_own = all(node in self.workflow.lrtl_adapter.described for node in nodes)
+        if is_own:
             resources = requests.with_enough_memory(resources, job.threads)
-            if all(_is_estimated(node.rule.resources.get("runtime")) for node in nodes):
-                resources = self._within_partition(job, resources)
+        if stated.get("gpu") and self._gpu_partitions and not resources.get("slurm_partition"):
+            card = requests.card_of(stated)
+            resources["slurm_partition"] = self._gpu_partitions.choose(job, resources | card)
+        if is_own and all(_is_estimated(node.rule.resources.get("runtime")) for node in nodes):
+            resources = self._within_partition(job, resources)
         return job if resources == stated else requests.Request(job, resources)
 
     def _within_partition(self, job: Any, resources: dict[str, Any]) -> dict[str, Any]:
         """Cut an estimated time limit to that of the job's partition."""
-        minutes, limit = resources.get("runtime"), self._partitions.max_minutes(job)
+        minutes = resources.get("runtime")
+        limit = self._partitions.max_minutes(requests.Request(job, resources))
         if not (limit and minutes and minutes > limit):
             return resources
         rule = " and ".join(sorted(job.rules))

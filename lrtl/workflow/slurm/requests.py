@@ -5,6 +5,7 @@ change the submission of a job that has the resource `gpu`, and of no other.
 """
 
 import math
+import re
 import shlex
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -13,6 +14,7 @@ from typing import Any
 from lrtl.workflow.jobs import Job
 
 OPTIONS = ("gpus", "gres")  # of sbatch
+GRES_MODEL = re.compile(r"gpu:([^:,]+):\d")
 SUBMITTED_WITH = "submitted_with"  # among a planned job's resources: the id of its group
 
 
@@ -66,7 +68,7 @@ def with_gpu_request(resources: Mapping[str, Any]) -> dict[str, Any]:
     if partition := partition_of(stated):
         stated["slurm_partition"] = partition
     model, count = stated.pop("gpu_model", None), stated.get("gpu")
-    if "gpu" in str(stated.get("gres", "")):  # the rule has its own request
+    if _has_own_request(stated):
         return stated | {"gpu": 0}
     if not count or (option == "gpus" and not model):
         return stated
@@ -76,6 +78,24 @@ def with_gpu_request(resources: Mapping[str, Any]) -> dict[str, Any]:
     # `slurm_extra`, it looks for an option's name before a space or =, so the name is quoted.
     extra = f"{stated.get('slurm_extra') or ''} '--{option}'={request}".strip()
     return stated | {"gpu": 0, "slurm_extra": extra}
+
+
+def card_of(resources: Mapping[str, Any]) -> dict[str, Any]:
+    """Select the resources by which a job asks for its GPU, unless `gres` does that."""
+    names = () if _has_own_request(resources) else ("gpu", "gpu_model")
+    return {name: resources[name] for name in names if name in resources}
+
+
+def model_of(resources: Mapping[str, Any]) -> str:
+    """Name the model of GPU that a job asks for, in the site's words. It may ask for none."""
+    if _has_own_request(resources):
+        found = GRES_MODEL.search(resources["gres"])
+        return found[1] if found else ""
+    return str(resources.get("gpu_model") or "")
+
+
+def _has_own_request(resources: Mapping[str, Any]) -> bool:
+    return "gpu" in str(resources.get("gres", ""))
 
 
 def with_enough_memory(resources: Mapping[str, Any], threads: int) -> dict[str, Any]:

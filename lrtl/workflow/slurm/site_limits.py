@@ -5,10 +5,11 @@ import os
 import re
 from collections import deque
 from collections.abc import AsyncIterator, Callable
+from pathlib import Path
 from typing import Any
 
 from lrtl.workflow.slurm.job_states import SlurmError, clusters_of, slurm
-from lrtl.workflow.slurm.requests import partition_of
+from lrtl.workflow.slurm.requests import Request, partition_of
 
 # Such as QOSMaxSubmitJobPerUserLimit and AssocGrpSubmitJobsLimit, or the controller's MaxJobCount.
 QUEUE_IS_FULL = re.compile(r"\w*(?:Max|Grp)SubmitJob\w*|unable to accept job|job queue full")
@@ -42,6 +43,44 @@ class Partitions:
         names = str(partition_of(job.resources) or self.default).split(",")
         limits = [self.minutes.get(name) for name in names]
         return max(filter(None, limits)) if all(limits) else None
+
+
+class GpuPartitions:
+    """Chooses a GPU job's partition from the Slurm plugin's file, with the plugin's own scores.
+
+    The plugin cannot do so itself once `with_gpu_request` has moved the GPU into `slurm_extra`.
+    """
+
+    def __init__(self, path: Path) -> None:
+        from snakemake_executor_plugin_slurm.partitions import read_partition_file  # only on Linux
+
+        self.path, self.partitions = path, read_partition_file(path)
+
+    def choose(self, job: Any, resources: dict[str, Any]) -> str:
+        """Name the partition that fits best, or the longest one if all are too short for the job.
+
+        Args:
+            job: Snakemake's job or group.
+            resources: those of its submission, with the GPU as the job has stated it.
+
+        Raises:
+            ValueError: no partition has that GPU and the job's other resources.
+        """
+        if scores := self._scores(Request(job, resources)):
+            return max(scores, key=scores.__getitem__)
+        untimed = self._scores(Request(job, resources | {"runtime": 0}))
+        if short := [one for one in self.partitions if one.name in untimed]:
+            return max(short, key=lambda one: one.limits.max_runtime).name
+        raise ValueError(
+            f"No partition in {self.path} has the GPU ({resources.get('gpu_model') or 'any'}), "
+            f"memory and cores of {job.name}. Correct that file or gpu_model, or state "
+            "gpu_partition in slurm/config.yaml."
+        )
+
+    def _scores(self, request: Any) -> dict[str, float]:
+        """Score the partitions on which a request can run."""
+        scored = ((one.name, one.score_job_fit(request)) for one in self.partitions)
+        return {name: score for name, score in scored if score is not None}
 
 
 class Refusals:
