@@ -12,7 +12,7 @@ default-resources:
   - disk_mb=1000  # Slurm ignores it; without it, Snakemake measures the inputs of every job
   # - slurm_account=ACCOUNT
   # - slurm_partition=PARTITION
-  # These three reach exactly the jobs that need a GPU.
+  # These three reach exactly the jobs that need a GPU. `lrtl plan` estimates hours for the model.
   # - gpu_partition=gpu
   # - gpu_model=v100-32
   # - gpu_option=gres  # ask with --gres=gpu:MODEL:1, in place of --gpus=MODEL:1

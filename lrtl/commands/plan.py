@@ -12,6 +12,7 @@ import threading
 from collections.abc import Generator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 import pandas as pd
 
@@ -20,8 +21,14 @@ from lrtl.machine.cores import usable_cores
 from lrtl.machine.timings import processor
 from lrtl.workflow.jobs import PLAN_FILE, Command, Job
 from lrtl.workflow.local_gpus import find_gpus
-from lrtl.workflow.planning.duration import describe_duration
-from lrtl.workflow.planning.estimates import describe_total, estimate_each, sum_by_rule, tabulate
+from lrtl.workflow.planning.duration import describe_duration, describe_unknown_cards
+from lrtl.workflow.planning.estimates import (
+    describe_total,
+    estimate_each,
+    local_cards,
+    sum_by_rule,
+    tabulate,
+)
 from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.lengths import describe_guesses
 from lrtl.workflow.planning.preflight import HEADING
@@ -44,8 +51,9 @@ def plan(
 ) -> None:
     """Estimate the hours, disk space and memory of each rule, and how long the call takes here.
 
-    Each table of a paper also gets its price, alone and on top of the DAVIS table. The preflight
-    check runs too.
+    GPU hours are for the profile's `gpu_model`, or else for this machine's cards. A rule also shows
+    the cores and the time limit that its jobs ask for. Each table of a paper gets its price, alone
+    and on top of the DAVIS table. The preflight check runs too.
 
     Args:
         targets: the output files or rule names to plan, as passed to snakemake.
@@ -54,7 +62,7 @@ def plan(
         profile: a profile such as slurm, for jobs that run on other machines.
     """
     options = [
-        *(["--profile", profile] if profile else []),
+        *(["--profile", profile] if profile else ["--cores", str(usable_cores())]),
         *(["--configfile", *configfile] if configfile else []),
         *(["--config", *config] if config else []),
     ]
@@ -62,9 +70,11 @@ def plan(
         jobs, notices = read_dry_run([*targets, *options], Path())
         estimates = estimate_each(jobs, Path(), on_cluster=bool(profile))
         prices = _describe_prices(jobs, estimates, options)
-    print(as_text(sum_by_rule(estimates), *prices), *describe_guesses(jobs, Path()), sep="\n")
+        unknown = describe_unknown_cards(jobs, estimates, [] if profile else local_cards(jobs))
+    text = as_text(sum_by_rule(estimates), *unknown, *prices)
+    print(text, *describe_guesses(jobs, Path()), sep="\n")
     if jobs:
-        gpus = None if profile else find_gpus()
+        gpus = None if profile else find_gpus().suiting(jobs)
         duration = describe_duration(JobGraph(jobs), estimates, gpus, usable_cores())
         print("", duration, sep="\n")
     if jobs and profile:
@@ -135,7 +145,8 @@ def as_text(table: pd.DataFrame, *between: str) -> str:
         return "nothing to be done"
     sources = {source: f"[{n}]" for n, source in enumerate(table["known_from"].unique(), 1)}
     short = table.replace({"known_from": sources})
-    text = short.to_string(index=False, float_format="%.2f", na_rep="?")
+    whole: Any = dict.fromkeys(("cores", "limit_minutes"), "{:.0f}".format)
+    text = short.to_string(index=False, float_format="%.2f", formatters=whole, na_rep="?")
     text += "".join(f"\n{number} {source}" for source, number in sources.items())
     if not table["known_from"][table["device"] == "CPU"].str.startswith("measured here").all():
         text += (

@@ -13,8 +13,9 @@ from lrtl.machine import gpu
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.local_gpus import describe_use, find_gpus
 from lrtl.workflow.planning import preflight
-from lrtl.workflow.planning.duration import describe_duration, on_cards, rates_of
+from lrtl.workflow.planning.duration import describe_duration
 from lrtl.workflow.planning.graph import JobGraph
+from lrtl.workflow.planning.rates import on_cards, rates_of
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run, forked
 

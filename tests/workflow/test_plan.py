@@ -1,13 +1,14 @@
 """Plans: jobs read from a dry run, work counted by hand, and what earlier jobs took."""
 
 import json
+import re
 
 import numpy as np
 import pytest
 import torch
 
 from lrtl.commands.command_line import RULES, USER_COMMANDS
-from lrtl.commands.plan import as_text, dry_run, estimate, tabulate
+from lrtl.commands.plan import as_text, dry_run, estimate, plan, tabulate
 from lrtl.datasets.registry import ARCHIVES
 from lrtl.machine import timings
 from lrtl.machine.gpu import Card
@@ -15,8 +16,16 @@ from lrtl.settings.layers import ROOT
 from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, TRACKERS, WEIGHTS
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.planning import calibration
-from lrtl.workflow.planning.costs import Cost, amount, estimate_job, read_costs, time_limit
+from lrtl.workflow.planning.costs import (
+    Cost,
+    amount,
+    count_gflop,
+    estimate_job,
+    read_costs,
+    time_limit,
+)
 from lrtl.workflow.planning.estimates import measured
+from lrtl.workflow.planning.rates import rates_of
 
 FLOW = "flow {part} --sequence results/datasets/davis/dog --estimator=raft_small --size 240 424"
 FLOW += " --out results/flow/davis/dog/raft_small.zarr --gaps -2 -1 1 2 --updates=12"
@@ -208,6 +217,60 @@ def test_a_job_records_its_time_unless_it_resumes_or_ran_elsewhere(tmp_path, mon
     cards = [Card("T4", "", 580, 7.5, 15, 15)]
     monkeypatch.setattr("lrtl.workflow.planning.estimates.list_cards", lambda: cards)
     assert not tabulate([job], tmp_path)["known_from"][0].startswith("measured here")
+
+
+@pytest.mark.parametrize(
+    ("words", "site", "seconds_per_tflop"),
+    [
+        ("tracks --precision float16", {"gpu_model": "h200"}, 2 / 989 + 12 / (0.7 * 4800)),
+        ("tracks --precision float32", {"gpu_model": "nvidia_h200"}, 2 / 67),
+        ("tracks --precision float16", {"gres": "gpu:v100-32:1"}, 2 / 125 + 12 / (0.7 * 900)),
+        ("train --precision auto", {"gpu_model": "a100_80gb"}, 2 / 312 + 12 / (0.7 * 1555)),
+        ("train --precision auto", {"gpu_model": "v100-32"}, 2 / 15.7),
+    ],
+)
+def test_gpu_hours_follow_the_sites_card_and_the_precision(
+    words, site, seconds_per_tflop, tmp_path
+):
+    sizes = "--size 240 424 --radius=20 --stride=4 --steps 10 --quads 2 --input-size 100 200"
+    job = job_of(f"{words} {sizes}", gpu=1)
+    job = job._replace(resources=job.resources | site)
+    seconds = 3600 * tabulate([job], tmp_path, on_cluster=True)["hours"][0]
+    assert seconds == pytest.approx(count_gflop(job, tmp_path) / 1000 * seconds_per_tflop)
+
+
+@pytest.mark.parametrize("name", ["a100_3g.20gb", "NVIDIA A100 MIG 1g.10gb", "a1000", "tesla"])
+def test_a_slice_or_another_model_gets_no_rates(name):
+    assert rates_of(name) is None
+
+
+def test_times_of_another_model_do_not_count_for_the_sites(tmp_path, monkeypatch):
+    words = f"{TRACKS} --source results/datasets/davis/dog"
+    timing = timings.Timing(words.split(), "GPU", "NVIDIA A100-SXM4-80GB", 60.0, 1.0, 1.0)
+    monkeypatch.setattr("lrtl.workflow.planning.estimates.read_timings", lambda _: [timing])
+    for model, is_measured in (("a100", True), ("h200", False)):
+        job = job_of(words)._replace(resources={"gpu": 1, "gpu_model": model})
+        source = tabulate([job], tmp_path, on_cluster=True)["known_from"][0]
+        assert source.startswith("measured here") == is_measured
+
+
+@pytest.mark.long
+def test_a_plan_for_a_cluster_shows_what_to_ask_for(checkout, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(checkout)
+    (site := tmp_path / "site").mkdir()
+    profile = (ROOT / "slurm/config.yaml").read_text().replace("# runtime: 240", "runtime: 240")
+
+    def plan_for(model):
+        text = profile.replace("# - gpu_model=v100-32", f"- gpu_model={model}")
+        (site / "config.yaml").write_text(text)
+        plan(["results/runs/davis/lrtl/seed0/weights.safetensors"], profile=str(site))
+        return capsys.readouterr().out
+
+    known, unknown = plan_for("h200"), plan_for("z80")
+    assert re.search(r"(?m)^ *train +GPU .* 4 +240 +\[", known) and "H200 in float16" in known
+    hours = re.search(r"([\d.]+) GPU hours", known)[1]
+    assert "no data sheet of z80" in unknown and f"{hours} hours on an H200" in unknown
+    assert "no data sheet" not in known
 
 
 def test_time_limits_follow_the_work():

@@ -1,67 +1,51 @@
-"""Estimate how long a call takes on this machine's cards and cores.
+"""Estimate how long a call takes on this machine's cards and cores, or on other cards."""
 
-`cards.csv` has the peak rates of data sheets, without sparsity. A job's time is that of its
-arithmetic, and in half precision also that of its memory traffic, at a fraction of those rates.
-"""
-
-import csv
-import re
-from functools import cache
+from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
 
 import pandas as pd
 
-from lrtl.machine.gpu import Card
+from lrtl.machine.cards import Card
 from lrtl.workflow.jobs import Job
 from lrtl.workflow.local_gpus import Gpus
-from lrtl.workflow.planning.costs import count_gflop
+from lrtl.workflow.planning.costs import map_estimates
 from lrtl.workflow.planning.graph import JobGraph
+from lrtl.workflow.planning.rates import models_for, on_cards, on_models, rates_of
 
-ARITHMETIC_EFFICIENCY, MEMORY_EFFICIENCY = 0.5, 0.7
-GB_PER_TFLOP = 12  # moved in half precision; traced for flow and tracks, and assumed for training
-GPU_BOUND = ("flow", "tracks", "train")  # the other subcommands also wait for the host
 MEASURED = "measured here"
+USUAL_MODELS = ("A100", "H200")
 
 
-class Rates(NamedTuple):
-    """The peak rates of a model of GPU."""
+def describe_unknown_cards(
+    jobs: Sequence[Job], estimates: pd.DataFrame, cards: Sequence[Card]
+) -> list[str]:
+    """Say if some GPU hours are for no known card, and what usual cards would take.
 
-    float32_tflops: float
-    float16_tflops: float
-    gb_per_second: float
-
-
-@cache
-def rates_of(name: str) -> Rates | None:
-    """Find the first model of `cards.csv` in a card's name."""
-    with open(Path(__file__).with_name("cards.csv"), newline="") as file:
-        for row in csv.DictReader(file):
-            if re.search(rf"\b{row['model']}\b", name):
-                return Rates(*(float(row[field]) for field in Rates._fields))
-    return None
-
-
-def on_cards(job: Job, cards: list[Card], folder: Path) -> dict[str, Any]:
-    """Estimate a job's `hours` and `known_from` on some cards, if all of them are known."""
-    if not (job.uses_gpu and job.command.verb in GPU_BOUND and cards):
-        return {}
-    known = [rates for card in cards if not card.is_slice and (rates := rates_of(card.name))]
-    if len(known) < len(cards) or not (tflop := count_gflop(job, folder) / 1000):
-        return {}
-    is_tuned = job.command.value("tracker", "cotracker2") == "cotracker2"
-    is_half = is_tuned and job.command.value("precision") != "float32"
-    speed = sum(1 / _seconds_per_tflop(rates, is_half) for rates in known) / len(known)
-    models = " and ".join(dict.fromkeys(card.name for card in cards))
-    source = f"estimated from the FLOPs and the data sheet of {models}"
-    return {"hours": tflop / speed / 3600, "known_from": source}
-
-
-def _seconds_per_tflop(rates: Rates, is_half: bool) -> float:
-    if not is_half:
-        return 1 / (ARITHMETIC_EFFICIENCY * rates.float32_tflops)
-    moving = GB_PER_TFLOP / (MEMORY_EFFICIENCY * rates.gb_per_second)
-    return 1 / (ARITHMETIC_EFFICIENCY * rates.float16_tflops) + moving
+    Args:
+        jobs: of the plan.
+        estimates: a row for each, by its index.
+        cards: those of this machine that the jobs would use.
+    """
+    on_gpu = estimates[estimates["device"] == "GPU"]
+    guessed = on_gpu.index[~on_gpu["known_from"].str.startswith(MEASURED)]
+    unknown = {n: jobs[n] for n in guessed if not on_cards(jobs[n], cards, Path())}
+    totals = []
+    for model in USUAL_MODELS:
+        found = map_estimates(partial(on_models, names=[model], folder=Path()), unknown.values())
+        hours = {n: one["hours"] for n, one in zip(unknown, found, strict=True) if one}
+        if not hours:
+            return []
+        total = on_gpu["hours"].drop([*hours]).sum() + sum(hours.values())
+        totals.append(f"{_span(total)} on an {model}")
+    names = {name for job in unknown.values() for name in models_for(job, cards)}
+    lacking = " and ".join(sorted(name for name in names if not rates_of(name)))
+    cause = f"lrtl has no data sheet of {lacking}" if lacking else "No card is known"
+    remedy = "" if lacking else " For a cluster, state `gpu_model` in the profile."
+    return [
+        f"{cause}, so the GPU hours are for older cards in float32. In their own precisions, the "
+        f"GPU jobs would take about {' and '.join(totals)}.{remedy}"
+    ]
 
 
 def describe_duration(

@@ -11,18 +11,20 @@ from typing import Any
 import pandas as pd
 
 from lrtl.datasets.sparse import PART
-from lrtl.machine.gpu import list_cards
+from lrtl.machine.gpu import Card, list_cards
 from lrtl.machine.timings import Timing, processor, read_timings
 from lrtl.settings.joint import EACH
 from lrtl.settings.subcommands import STEPS
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.local_gpus import find_gpus
 from lrtl.workflow.planning.costs import amount, estimate_job, map_estimates
-from lrtl.workflow.planning.duration import MEASURED, on_cards
+from lrtl.workflow.planning.duration import MEASURED
 from lrtl.workflow.planning.lengths import footage_of, with_lengths
+from lrtl.workflow.planning.rates import on_cards, rates_of
+from lrtl.workflow.slurm.requests import model_of
 
 SUMMED = ["jobs", "hours", "disk_gb"]
-LARGEST = ["memory_gb", "gpu_memory_gb"]
+LARGEST = ["memory_gb", "gpu_memory_gb", "cores", "limit_minutes"]
 COLUMNS = ["rule", "device", *SUMMED, *LARGEST, "known_from"]
 # A measured job stands for others of the same dataset that differ only in these flags.
 PER_JOB_FLAGS = (
@@ -59,9 +61,9 @@ def sum_by_rule(estimates: pd.DataFrame) -> pd.DataFrame:
     """Join the estimates of single jobs into one row per rule, device and source.
 
     `hours` and `disk_gb` are sums over the jobs, each on its own GPU or core. `memory_gb` (of the
-    host) and `gpu_memory_gb` are those of the largest job. `known_from` is `measured here` or a
-    source in `costs.csv`, whose CPU times are scaled to this processor. A cell is empty where
-    nothing is known.
+    host), `gpu_memory_gb`, `cores` and `limit_minutes` (of the first attempt on a cluster) are the
+    largest of any job. `known_from` is `measured here` or a source in `costs.csv`, whose CPU times
+    are scaled to this processor. A cell is empty where nothing is known.
     """
     groups = estimates.groupby(["rule", "device", "known_from"], sort=False)
     return groups[SUMMED].sum(min_count=1).join(groups[LARGEST].max()).reset_index()[COLUMNS]
@@ -71,7 +73,7 @@ def estimate_each(jobs: list[Job], folder: Path, on_cluster: bool = False) -> pd
     """Estimate each job, in the order of the steps. A row's index is that of its job.
 
     The job that finishes a split store has no row, because its parts do the work. GPU jobs are
-    estimated for this machine's cards, unless they run on a cluster.
+    estimated for their `gpu_model`, or else for this machine's cards unless they run on a cluster.
     """
     from lrtl.workflow.planning.calibration import slowdown  # a slow import
 
@@ -83,19 +85,23 @@ def estimate_each(jobs: list[Job], folder: Path, on_cluster: bool = False) -> pd
 
     split = {job.rule.removesuffix("_part") for job in jobs if job.rule.endswith("_part")}
     timings: dict[str, list[Timing]] = defaultdict(list)  # by kind of job, the longest first
-    for timing in sorted(timings_of_this_machine(folder), key=lambda one: -one.seconds):
+    for timing in sorted(timings_of_this_machine(folder, on_cluster), key=lambda one: -one.seconds):
         timings[_key(Command.from_words(timing.arguments), timing.device)].append(timing)
 
     def alike(job: Job) -> list[Timing]:
         device = "GPU" if job.uses_gpu else "CPU"
-        return timings[_key(job.command, device)][:MAX_TIMINGS] if timings else []
+        found = timings[_key(job.command, device)] if timings else []
+        if job.uses_gpu and (model := model_of(job.resources)):
+            found = [one for one in found if rates_of(one.model) == rates_of(model)]
+        return found[:MAX_TIMINGS]
 
     order = [n for n in sorted(range(len(jobs)), key=place_of) if jobs[n].rule not in split]
     ordered = [jobs[index] for index in order]
     estimates = map_estimates(partial(estimate_job, folder=folder, slowdown=slowdown), ordered)
-    cards = find_gpus().used if any(job.uses_gpu for job in jobs) and not on_cluster else []
+    cards = [] if on_cluster else local_cards(jobs)
     rows = [
         {"rule": job.rule, "device": "GPU" if job.uses_gpu else "CPU", "jobs": 1}
+        | _requested(job)
         | estimate._asdict()
         | on_cards(job, cards, folder)
         | measured(job, alike(job), folder)
@@ -103,6 +109,21 @@ def estimate_each(jobs: list[Job], folder: Path, on_cluster: bool = False) -> pd
     ]
     table = pd.DataFrame(rows, index=order, columns=COLUMNS)
     return table.astype(dict.fromkeys([*SUMMED[1:], *LARGEST], float))
+
+
+def local_cards(jobs: Sequence[Job]) -> list[Card]:
+    """List the cards that a local call would give some jobs. If all are busy, it has to wait."""
+    if not any(job.uses_gpu for job in jobs):
+        return []
+    gpus = find_gpus().suiting(jobs)
+    return gpus.used or gpus.visible.likely[:1]
+
+
+def _requested(job: Job) -> dict[str, Any]:
+    """Read the cores and the time limit that a job asks a cluster for."""
+    cores = job.resources.get("cpus_per_task") or job.resources.get("_cores")
+    requested = {"cores": cores, "limit_minutes": job.resources.get("runtime")}
+    return {name: value for name, value in requested.items() if isinstance(value, int | float)}
 
 
 def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict[str, Any]:
@@ -155,10 +176,12 @@ def _key(command: Command, device: str) -> str:
     return json.dumps([command.verb, device, own_dataset, kind], sort_keys=True)
 
 
-def timings_of_this_machine(folder: Path) -> list[Timing]:
+def timings_of_this_machine(folder: Path, on_cluster: bool = False) -> list[Timing]:
     """Read the timings of this machine's CPU and GPUs. Without a GPU, those of any GPU count."""
-    models = {"CPU": {processor()}, "GPU": {card.name for card in list_cards()}}
     timings = read_timings(folder)
+    asks_driver = not on_cluster and any(one.device == "GPU" for one in timings)
+    cards = list_cards() if asks_driver else []
+    models = {"CPU": {processor()}, "GPU": {card.name for card in cards}}
     return [one for one in timings if one.model in (models[one.device] or {one.model})]
 
 
