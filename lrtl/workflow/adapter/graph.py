@@ -43,7 +43,7 @@ from lrtl.workflow.cache.replacing import keep_copy, remove
 from lrtl.workflow.call import POSTPONED, before_jobs, settings_used
 from lrtl.workflow.invocation import Call
 from lrtl.workflow.joint_jobs import is_joint
-from lrtl.workflow.local_gpus import gpu_jobs
+from lrtl.workflow.local_gpus import gpu_jobs, grant_cards
 from lrtl.workflow.planning.notices import print_new_tables
 from lrtl.workflow.slurm.queued import cancel_left_jobs
 from lrtl.workflow.slurm.submission import Submission
@@ -133,6 +133,7 @@ class Adapter(Choice):
                 uses = settings_used(workflow.config, self.described.values(), jobs)
                 is_due = self.stated and not self.has_begun
                 overridden = describe_overridden(self.stated, uses) if is_due else []
+                grant_cards(workflow, jobs)
                 before_jobs(self.call(), jobs, self.cache, [*planned.values()], overridden)
                 if writes(self.workflow) and workflow.non_local_exec:
                     quoting.check_executor(workflow)
