@@ -21,6 +21,7 @@ from torch.utils.data import default_convert
 
 from lrtl.datasets import davis
 from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.machine.compute import Compute
 from lrtl.machine.device import device
 from lrtl.models.dino import DinoKeys
 from lrtl.motion.flow import estimate_flow
@@ -74,8 +75,9 @@ def host_seconds(work: Path) -> Iterator[tuple[str, float]]:
         return time.process_time() - start
 
     yield "CPU seconds of a streamed batch", statistics.median(map(seconds, range(BATCHES)))
+    compute = Compute.start("float32")
     for step in range(BATCHES):
-        quads.build(default_convert(quads.draw(0, step)), device())
+        quads.build(default_convert(quads.draw(0, step)), compute)
     yield "CPU seconds of a resident batch", statistics.median(map(seconds, range(BATCHES)))
 
 

@@ -12,6 +12,7 @@ import torch
 
 from bench.device.tracing import GIB, META, cuda_autocast, traced
 from lrtl.datasets import davis
+from lrtl.machine import compute
 from lrtl.motion import shared
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.grids import AUXILIARY, query_grid
@@ -37,6 +38,7 @@ class MetaTracker(cotracker.CoTracker):
 
     def __init__(self, config, frames):
         self.model, self.config, self.frames = meta_model(config.tracker), config, frames
+        self.compute = compute.Compute(META, precision=config.precision)
         self.variant = cotracker.VARIANTS[config.tracker]
         self.auxiliary = AUXILIARY[config.auxiliary](config.size)
         self.scale = pixel_scale(config.size, SEEN)
@@ -55,7 +57,8 @@ def trace_call(config, points, frames, updates, blocks=True):
 
     with (
         patch.object(tracker.model, "forward_window", first_window, create=True),
-        patch.multiple(cotracker, UPDATES=updates, autocast=cuda_autocast),
+        patch.object(cotracker, "UPDATES", updates),
+        patch.object(compute, "autocast", cuda_autocast),
         nullcontext() if blocks else patch.object(cotracker, "in_blocks", nullcontext),
         traced(tracker.model) as trace,
     ):

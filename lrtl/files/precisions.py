@@ -1,7 +1,7 @@
 """Which stored precision answers which setting."""
 
 # A job that asks for float16 or auto computes in float32 wherever half precision is slow or unsafe.
-OUTCOMES = {"float16": ("float32",), "auto": ("float16", "float32")}
+OUTCOMES = {"float16": ("float32",), "auto": ("float16", "float32", "bfloat16")}
 CHECK = "precision_check"  # a store's attribute: how far float16 was from float32 on a sample
 
 

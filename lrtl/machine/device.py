@@ -35,6 +35,8 @@ def device() -> torch.device:
     name = os.environ.get(CHOSEN_DEVICE)
     if not name and torch.cuda.is_available():
         name = _gpu_or_cpu()
+    if name == "cuda" and os.environ.get(GPU_FOUND):  # else all jobs of a call share the first card
+        name = f"cuda:{free_gpu()}"
     if not name and os.environ.get(GPU_REQUIRED):
         raise ValueError(
             f"this job asked for a GPU, and torch {torch.__version__} finds none on "
@@ -86,11 +88,6 @@ def using_device(name: str | torch.device | None = None) -> Generator[torch.devi
         finally:
             with _choosing:
                 _in_use.remove(str(chosen))
-
-
-def memory_bytes(where: torch.device) -> int:
-    """Count the bytes of a GPU that this process holds or could take now."""
-    return torch.cuda.mem_get_info(where)[0] + torch.cuda.memory_reserved(where)
 
 
 def to_host(tensor: torch.Tensor) -> np.ndarray:

@@ -12,6 +12,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.sources import checked_sha256
 from lrtl.files.store import Store
 from lrtl.machine.device import device
+from lrtl.machine.precision import resolve_precision
 from lrtl.models.feature_encoder import INT8_STEP, FeatureEncoder, Features
 from lrtl.models.feature_updates import UpdatingEncoder
 from lrtl.models.inputs import network_input
@@ -116,7 +117,7 @@ def write_features(
         encoded_fraction: below 1, most frames have only this fraction of their patches encoded, or
             more where much moves. The other patches' features follow the flow.
         excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
-        positions: the file of `lrtl excerpts` that places them. Without it, they lie as in 0.7.0.
+        positions: the file of `lrtl excerpts` that places them. The default is the choice `even`.
     """
     require(all(side % PATCH == 0 for side in size), "size", size, f"multiples of {PATCH} px")
     is_valid = not excerpts or encoded_fraction == 1
@@ -124,6 +125,8 @@ def write_features(
     video = Sequence.distinct(sequence)
     shape = (len(video.frames), size[0] // PATCH, size[1] // PATCH, FeatureEncoder(None).channels)
     attributes = _origin(video, size, weights) | {"version": lrtl.__version__} | video.skipped
+    # An unfinished store of another precision is begun again.
+    attributes["precision"] = resolve_precision("auto", device())
     if encoded_fraction < 1:
         attributes["encoded_fraction"] = encoded_fraction
     starts = first_frames(video, excerpts, positions)

@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import chain, islice
 from pathlib import Path
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import cv2
 import numpy as np
@@ -19,14 +19,15 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.images import resize_frame
 from lrtl.files.sources import checked_sha256
 from lrtl.motion.excerpts import describe, first_frames, stored_frames
-from lrtl.motion.half_precision import (
-    FLOW_LIMITS,
-    Figures,
-    choose_precision,
-    fill_store,
-    median_distance,
-)
+from lrtl.motion.half_precision import choose_precision, fill_store, start_compute
 from lrtl.motion.parts import Part
+from lrtl.motion.precision_check import (
+    FLOW_LIMITS,
+    LAST_BITS,
+    Comparison,
+    flow_figures,
+    moving_frame,
+)
 from lrtl.motion.repeats import refuse_repeats
 from lrtl.motion.store import FlowStore
 from lrtl.motion.workers import Workers, open_workers
@@ -34,6 +35,9 @@ from lrtl.motion.writing import write_behind
 from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.methods import ESTIMATORS, IMPORTED
 from lrtl.settings.stages import FlowConfig
+
+if TYPE_CHECKING:
+    from lrtl.machine.compute import Compute
 
 type Pair = tuple[int, int]  # the frames from which and to which a flow leads
 
@@ -63,7 +67,7 @@ def estimate_flow(
         folder: for the estimator `imported_flow`, the folder that holds Flows_gap1 and the like.
         excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
         only_quads: of the excerpts, store only the pairs of frames that quads of these gaps have.
-        positions: the file of `lrtl excerpts` that places them. Without it, they lie as in 0.7.0.
+        positions: the file of `lrtl excerpts` that places them. The default is the choice `even`.
         large_frames: for `--davis-frames 1080p`, the sequence that `lrtl prepare` writes with that.
 
     Raises:
@@ -78,9 +82,9 @@ def estimate_flow(
     source = _frames_to_estimate(frames, config, large_frames)
     input_size = size if source is frames else source.size
     network = replace(config, size=input_size)
-    is_raft = config.estimator.startswith("raft")
-    compare = partial(_compare_precisions, source, network, size) if is_raft else None
-    chosen = choose_precision(config.precision, compare, FLOW_LIMITS)
+    compute = start_compute(ESTIMATORS[config.estimator].precisions)
+    compare = partial(_compare_precisions, frames, source, network, size)
+    chosen = choose_precision(config.precision, compute, compare)
     made_by = {
         "estimator": config.estimator,
         "weights_sha256": checked_sha256(config.weights),
@@ -99,8 +103,8 @@ def estimate_flow(
         return FlowStore.build(out, count, size, made_by | precision, wanted)
 
     def fill(store: FlowStore) -> None:
-        stated = replace(network, precision=store.attributes["precision"])
-        with open_workers(stated, threads) as workers:
+        stated = compute and compute.in_precision(store.attributes["precision"])
+        with open_workers(network, stated, threads) as workers:
             _fill(store, source, input_size, share.of(count), pairs, workers)
 
     store = fill_store(build, fill, chosen, config.precision, share)
@@ -197,17 +201,22 @@ def _estimate(
                 del encodings[frame]
 
 
-def _compare_precisions(frames: Sequence, config: FlowConfig, size: tuple[int, int]) -> Figures:
-    """Compare float16 with float32 on a pair at the largest gap, in px of the stored `size`."""
+def _compare_precisions(
+    frames: Sequence, source: Sequence, config: FlowConfig, size: tuple[int, int], compute: Compute
+) -> Comparison:
+    """Compare float16 with float32 on a moving pair at the largest gap, in px of `size`."""
     gap = min(max(map(abs, config.gaps)), len(frames.frames) - 1)
-    first = (len(frames.frames) - 1 - gap) // 2
-    images = [resize_frame(frames.frame(frame), config.size) for frame in (first, first + gap)]
-    flows = []
-    for precision in ("float16", "float32"):
-        estimator = ESTIMATORS[config.estimator](replace(config, precision=precision))
-        (flow,) = estimator.flow(*([estimator.encode(image)] for image in images))
-        flows.append(reduce_flow(flow, size)[None])
-    return {"median_px": median_distance(*flows)}
+    first = moving_frame(frames, gap)
+    images = [resize_frame(source.frame(frame), config.size) for frame in (first, first + gap)]
+
+    def estimate(precision: str, factor: float = 1) -> np.ndarray:
+        estimator = ESTIMATORS[config.estimator](config, compute.in_precision(precision))
+        (flow,) = estimator.flow(*([estimator.encode(image, factor)] for image in images))
+        return reduce_flow(flow, size)
+
+    exact = estimate("float32")
+    half = flow_figures(estimate("float16"), exact)
+    return Comparison(half, flow_figures(estimate("float32", LAST_BITS), exact), FLOW_LIMITS)
 
 
 def _split(items: list, length: int) -> list[list]:

@@ -4,59 +4,57 @@ A job first compares a sample with float32. Its store has the outcome as the att
 """
 
 from collections.abc import Callable
-from typing import Any
-
-import numpy as np
+from typing import TYPE_CHECKING, Any
 
 from lrtl.files.precisions import CHECK
 from lrtl.files.store import NotFiniteError, Store
 from lrtl.motion.parts import Part
+from lrtl.motion.precision_check import Comparison
 
-Figures = dict[str, float | None]  # None stands for a value that is not finite
+if TYPE_CHECKING:
+    from lrtl.machine.compute import Compute
 
-# The authors store tracks as float16, which rounds them by up to 0.25 px.
-FLOW_LIMITS = {"median_px": 0.05}
-TRACK_LIMITS = {"median_px": 0.25, "visibility_differs": 0.02}
-DECIMALS = 5
+
+def start_compute(precisions: tuple[str, ...]) -> Compute | None:
+    """Open the device in float32 for a method that declares several precisions.
+
+    Other methods get None. So DIS and chained flow import no torch, and open no card.
+    """
+    if len(precisions) == 1:
+        return None
+    from lrtl.machine.compute import Compute
+
+    return Compute.start("float32")
 
 
 def choose_precision(
-    wanted: str, compare: Callable[[], Figures] | None, limits: dict[str, float]
+    wanted: str, compute: Compute | None, compare: Callable[[Compute], Comparison]
 ) -> dict[str, Any]:
-    """Choose a store's precision, and return its attributes that say so.
+    """Choose a store's precision, and return its attributes that say so. It is never auto.
 
     Args:
-        wanted: the setting. On a CPU, auto stays as it is; see `lrtl.machine.precision`.
-        compare: measures float16 against float32. It is None for a method without a precision.
-        limits: the largest figures with which float16 is used.
+        wanted: the setting.
+        compute: what `start_compute` returned.
+        compare: measures float16 against float32.
     """
-    if compare is None or wanted not in ("float16", "auto"):
-        return {"precision": "float32" if wanted == "float16" else wanted}
-    # These import torch, which DIS and chained flow do without.
-    from lrtl.machine.device import device
+    if wanted not in ("float16", "auto"):
+        return {"precision": wanted}
+    if compute is None:
+        return {"precision": "float32"}
+    if wanted == "auto" and not compute.is_gpu:
+        return {"precision": compute.in_precision("auto").precision}
     from lrtl.machine.precision import is_fast
 
-    if wanted == "auto" and device().type != "cuda":
-        return {"precision": wanted}
-    if not is_fast("float16", device()):
+    if not is_fast("float16", compute.device):
         print("Computing in float32, because this device has no tensor cores for float16.")
         return {"precision": "float32"}
-    figures = compare()
-    said = ", ".join(
-        f"{name} {'not finite' if value is None else value} (limit {limits[name]})"
-        for name, value in figures.items()
-    )
-    if all(value is not None and value <= limits[name] for name, value in figures.items()):
+    comparison = compare(compute)
+    said = comparison.describe()
+    if comparison.agrees:
         print(f"Float16 agrees with float32 on a sample: {said}.")
-        return {"precision": "float16", CHECK: figures}
+        return {"precision": "float16", CHECK: comparison.record()}
     print(f"Computing in float32, because float16 differs from it on a sample: {said}.")
-    return {"precision": "float32", CHECK: figures}
-
-
-def median_distance(found: np.ndarray, expected: np.ndarray) -> float | None:
-    """Measure the median distance in px between two sets of vectors (n, 2, ...)."""
-    distances = np.linalg.norm(found - expected, axis=1)
-    return round(float(np.median(distances)), DECIMALS) if np.isfinite(distances).all() else None
+    return {"precision": "float32", CHECK: comparison.record()}
 
 
 def fill_store[S: Store](
@@ -79,6 +77,8 @@ def fill_store[S: Store](
         ValueError: a value is not finite in float32, or in one of several parts.
     """
     store = build(chosen, wanted)
+    if store.attributes["precision"] == "auto":  # it does not say in which precision it was begun
+        store = build(chosen, chosen["precision"])
     if store.attributes["precision"] != chosen["precision"]:
         print(f"Continuing in {store.attributes['precision']}, in which this store was begun.")
     try:

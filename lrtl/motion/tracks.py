@@ -5,7 +5,6 @@ are tracked `radius` = f frames either way, a window of T = 2f + 1 frames.
 """
 
 from dataclasses import asdict, replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,27 +16,28 @@ import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.motion.excerpts import describe, first_frames, stored_frames
 from lrtl.motion.grids import query_grid
-from lrtl.motion.half_precision import (
-    DECIMALS,
-    TRACK_LIMITS,
-    Figures,
-    choose_precision,
-    fill_store,
-    median_distance,
-)
+from lrtl.motion.half_precision import choose_precision, fill_store, start_compute
 from lrtl.motion.own_tracker import OwnTracker
 from lrtl.motion.parts import Part
+from lrtl.motion.precision_check import (
+    LAST_BITS,
+    TRACK_LIMITS,
+    Comparison,
+    moving_frame,
+    track_figures,
+)
 from lrtl.motion.repeats import refuse_repeats, without_repeats
 from lrtl.motion.shared import share_tracks
 from lrtl.motion.store import TrackStore
-from lrtl.motion.windows import Tracker, Window, track_window, tracked_window
+from lrtl.motion.windows import LearnedTracker, Tracker, Window, track_window, tracked_window
 from lrtl.motion.writing import write_behind
 from lrtl.settings.comparing import DEFAULTS
 from lrtl.settings.excerpts import tracks_excerpts
 from lrtl.settings.methods import IMPORTED, TRACKERS
 from lrtl.settings.stages import TracksConfig
 
-SAMPLE_COLUMNS = 32  # of the grid on which float16 is compared with float32
+SAMPLE_GAP = 2  # frames over which the sample's query frame shows motion
+SAMPLE_COLUMNS = 64  # of the grid on which float16 is compared with float32
 
 
 def track_sequence(
@@ -63,7 +63,7 @@ def track_sequence(
         folder: for the tracker `imported_tracks`, the folder that holds Tracks.
         excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
             It needs a tracker that reads frames, and the queries every_frame.
-        positions: the file of `lrtl excerpts` that places them. Without it, they lie as in 0.7.0.
+        positions: the file of `lrtl excerpts` that places them. The default is the choice `even`.
     """
     if excerpts and not tracks_excerpts(config.tracker, config.queries):
         raise ValueError(f"{config.tracker} with these queries tracks all frames; omit --excerpts")
@@ -71,15 +71,15 @@ def track_sequence(
         return TRACKERS[config.tracker](
             refuse_repeats(Sequence.distinct(source)), folder, out, config, Part.parse(part)
         )
-    build = TRACKERS.get(config.tracker) or OwnTracker
+    method = TRACKERS.get(config.tracker)
+    compute = start_compute(method.precisions) if method else None
     wanted, share = config.precision, Part.parse(part)
     if wanted == "float16":  # until `choose_precision` has found it safe
         config = replace(config, precision="float32")
-    built: Any = build(source, config)
+    build: Any = method or OwnTracker
+    built = build(source, config, compute) if compute else build(source, config)
     tracker, skipped = without_repeats(built, source)
-    has_precision = hasattr(built, "use_precision")
-    compare = partial(_compare_precisions, built, config) if has_precision else None
-    chosen = choose_precision(wanted, compare, TRACK_LIMITS)
+    chosen = choose_precision(wanted, compute, lambda _: _compare_precisions(built, source, config))
     frames, size = tracker.frames, tracker.size
     points = query_grid(size, config.stride, 0).shape[1]
     stated = ("weights", "sequence", "features", "size")  # by the tracker, or by height and width
@@ -107,7 +107,7 @@ def track_sequence(
         return TrackStore.build(out, frames, length, points, attributes | precision, wanted)
 
     def fill(store: TrackStore) -> None:
-        if has_precision:
+        if compute:
             built.use_precision(store.attributes["precision"])
         if config.queries == "shared":
             share_tracks(tracker, windows, config, store, share)
@@ -136,15 +136,19 @@ def _track_frames(
     write_behind(write, todo, map(track, todo), 1, bar)
 
 
-def _compare_precisions(tracker: Any, config: TracksConfig) -> Figures:
-    """Compare float16 with float32 on a coarse grid, from the first frame to the radius."""
+def _compare_precisions(tracker: LearnedTracker, source: Path, config: TracksConfig) -> Comparison:
+    """Compare float16 with float32 on a coarse grid, over one radius from a moving frame."""
+    frame = moving_frame(Sequence.distinct(source), min(SAMPLE_GAP, tracker.frames - 1))
+    ahead = min(config.radius, tracker.frames - 1 - frame)
+    behind = min(config.radius, frame)
+    first, last = (frame, frame + ahead) if ahead >= behind else (frame - behind, frame)
     points = query_grid(tracker.size, max(config.stride, max(tracker.size) // SAMPLE_COLUMNS), 0)
-    last = min(config.radius, tracker.frames - 1)
-    positions, visible = [], []
-    for precision in ("float16", "float32"):
+
+    def track(precision: str, queries: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         tracker.use_precision(precision)
-        tracks = tracker.track(points, 0, 0, last)
-        positions.append(tracks[0][1:])
-        visible.append(tracks[1][1:])
-    differs = round(float((visible[0] != visible[1]).mean()), DECIMALS)
-    return {"median_px": median_distance(*positions), "visibility_differs": differs}
+        positions, visible = tracker.track(queries, frame, first, last)
+        return np.delete(positions, frame - first, 0), np.delete(visible, frame - first, 0)
+
+    exact = track("float32", points)
+    itself = track_figures(track("float32", LAST_BITS * points), exact)
+    return Comparison(track_figures(track("float16", points), exact), itself, TRACK_LIMITS)

@@ -26,6 +26,13 @@ class Tracker(Protocol):
         """
 
 
+class LearnedTracker(Tracker, Protocol):
+    """A tracker whose `Method` declares several precisions."""
+
+    def use_precision(self, precision: str) -> None:
+        """Compute in another precision from now on."""
+
+
 def reflected_window(frame: int, radius: int, frames: int) -> Window:
     """Frames (T,) around `frame`, reflected at the video's ends, and its index (`paper`)."""
     return _reflect(np.arange(frame - radius, frame + radius + 1), frames), radius

@@ -7,12 +7,16 @@ flow is the same for any number of cores, so a job may resume on other cores tha
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from functools import partial
 from itertools import repeat
 from queue import SimpleQueue
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from lrtl.settings.methods import ESTIMATORS
 from lrtl.settings.stages import FlowConfig
+
+if TYPE_CHECKING:
+    from lrtl.machine.compute import Compute
 
 Work = Callable[[Any, Any], Any]  # of an estimator and an item
 
@@ -26,17 +30,18 @@ class Workers(NamedTuple):
 
 
 @contextmanager
-def open_workers(config: FlowConfig, threads: int) -> Generator[Workers]:
+def open_workers(config: FlowConfig, compute: Compute | None, threads: int) -> Generator[Workers]:
     """Build an estimator per thread for a network on a CPU. OpenCV and a GPU need only one."""
     method = ESTIMATORS[config.estimator]
-    first = method(config)
+    build = partial(method, config, compute) if compute else partial(method, config)
+    first = build()
     if threads == 1 or not method.weights or _has_gpu():
         yield Workers(1, first.batch, lambda work, items: map(work, repeat(first), items))
         return
     import torch
 
     idle, before = SimpleQueue(), torch.get_num_threads()
-    for estimator in (first, *(method(config) for _ in range(threads - 1))):
+    for estimator in (first, *(build() for _ in range(threads - 1))):
         idle.put(estimator)
 
     def run(work: Work, item: Any) -> Any:

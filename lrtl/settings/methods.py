@@ -13,6 +13,10 @@ from typing import Any, Literal, NamedTuple
 from lrtl.files.sources import ReplaceableSource, Source
 from lrtl.settings.custom import is_custom
 
+FLOAT32 = ("float32",)
+BFLOAT16 = (*FLOAT32, "bfloat16")
+ALL_PRECISIONS = (*BFLOAT16, "float16")
+
 
 class Method(NamedTuple):
     """Where the code of a method is, and what has to be there before it runs."""
@@ -20,6 +24,7 @@ class Method(NamedTuple):
     code: str  # module:callable
     weights: str | None = None  # a published file, a key of WEIGHTS
     environment: str = "lrtl"  # envs/{environment}.yaml, where the workflow runs it
+    precisions: tuple[str, ...] = FLOAT32  # with several, an estimator or tracker takes a Compute
 
     def __call__(self, *arguments: Any) -> Any:
         """Import the code and call it."""
@@ -29,7 +34,7 @@ class Method(NamedTuple):
 class Network(NamedTuple):
     """An entry of `NETWORKS`: how a network is built, what it reads, and how it predicts.
 
-    The first three fields are those of `Method`. lrtl/models/interface.py has the signatures.
+    It has the fields of `Method` too. lrtl/models/interface.py has the signatures.
     """
 
     code: str
@@ -46,6 +51,8 @@ class Network(NamedTuple):
     """The sides of its input are multiples of this, in pixels."""
     keeps_aspect: bool = False
     """Whether its input size is an area, which takes the aspect ratio of the frames."""
+    precisions: tuple[str, ...] = FLOAT32
+    """Those among which `training.precision: network` chooses."""
 
     def __call__(self, config: Any) -> Any:
         """Build the network from a `NetworkConfig`."""
@@ -65,12 +72,13 @@ class Network(NamedTuple):
 # These two fill a whole store from a user's files; see lrtl/motion/importing.py.
 IMPORTED = {"flow": "imported_flow", "tracks": "imported_tracks"}
 _PYRAMIDS = "lrtl.motion.estimators.pyramids:PyramidFlow"
+_in_half = partial(Method, precisions=ALL_PRECISIONS)
 
 # Called with FlowConfig; see the classes of lrtl/motion/estimators.
 ESTIMATORS = {
-    "raft_large": Method("lrtl.motion.estimators.raft:RaftFlow", "raft-things.pth"),
-    "raft_small": Method("lrtl.motion.estimators.raft:RaftFlow", "raft-small.pth"),
-    "raft_refined": Method("lrtl.motion.estimators.refined:RefinedFlow", "raft-small.pth"),
+    "raft_large": _in_half("lrtl.motion.estimators.raft:RaftFlow", "raft-things.pth"),
+    "raft_small": _in_half("lrtl.motion.estimators.raft:RaftFlow", "raft-small.pth"),
+    "raft_refined": _in_half("lrtl.motion.estimators.refined:RefinedFlow", "raft-small.pth"),
     "arflow": Method(_PYRAMIDS, "arflow_sintel_pwclite_ar.tar"),
     "pwc_net": Method(_PYRAMIDS, "pwc_net.pth.tar"),
     "imported_flow": Method("lrtl.activity.checked_import:import_checked_flow"),
@@ -92,13 +100,13 @@ TRACKERS = {
     "long_dis": Method("lrtl.tracker.long_dis:LongDis", "dinov2_small.safetensors"),
     "rendered": Method("lrtl.motion.trackers.rendered:RenderedTracks"),
     "imported_tracks": Method("lrtl.activity.checked_import:import_checked_tracks"),
-    "cotracker2": Method(_COTRACKER, "cotracker2.pth", "cotracker"),
-    "cotracker3_offline": Method(_COTRACKER, "scaled_offline.pth", "cotracker"),
-    "cotracker3_online": Method(_COTRACKER, "scaled_online.pth", "cotracker"),
-    "tapir": Method(_TAPIR, "tapir_checkpoint_panning.pt", "tapnet"),
-    "bootstapir": Method(_TAPIR, "bootstapir_checkpoint_v2.pt", "tapnet"),
-    "pips2": Method("lrtl.motion.trackers.pips:open_pips", "reference_model.tar.gz", "pips2"),
-    "alltracker": Method(
+    "cotracker2": _in_half(_COTRACKER, "cotracker2.pth", "cotracker"),
+    "cotracker3_offline": _in_half(_COTRACKER, "scaled_offline.pth", "cotracker"),
+    "cotracker3_online": _in_half(_COTRACKER, "scaled_online.pth", "cotracker"),
+    "tapir": _in_half(_TAPIR, "tapir_checkpoint_panning.pt", "tapnet"),
+    "bootstapir": _in_half(_TAPIR, "bootstapir_checkpoint_v2.pt", "tapnet"),
+    "pips2": _in_half("lrtl.motion.trackers.pips:open_pips", "reference_model.tar.gz", "pips2"),
+    "alltracker": _in_half(
         "lrtl.motion.trackers.alltracker:open_alltracker", "alltracker.pth", "alltracker"
     ),
 }
@@ -109,14 +117,19 @@ _DINO_BASE, _DINOV2_SMALL = "dino_vitbase8_pretrain.pth", "dinov2_small.safetens
 _CLUSTERS = "lrtl.models.clusters:Clusters"
 _STORED_CLUSTERS = "lrtl.models.clusters:StoredClusters"
 _PUBLISHED_REFINER = "lrtl.refinement.refiner:build_published_refiner"
-_maskformer = partial(Network, "lrtl.models.maskformer:build_maskformer", multiple=32)
+# Of a MaskFormer, only a frozen backbone takes half precision.
+_maskformer = partial(
+    Network, "lrtl.models.maskformer:build_maskformer", multiple=32, precisions=BFLOAT16
+)
+_clusters = partial(Network, _CLUSTERS, precisions=BFLOAT16)
 _on_features = partial(
     Network,
     weights=_DINOV2_SMALL,
     reads=("features",),
     predict="lrtl.inference.components:predict_from_features",
+    precisions=BFLOAT16,
 )
-_proposer = partial(Network, reads=("frames", "flow"), keeps_aspect=True)
+_proposer = partial(Network, reads=("frames", "flow"), keeps_aspect=True, precisions=BFLOAT16)
 _layers = partial(
     Network, reads=("flow",), predict="lrtl.refinement.layered_inference:predict", per_object=True
 )
@@ -172,18 +185,18 @@ NETWORKS: dict[str, Network | Method] = {
     "maskformer_swin_moby": _maskformer("moby_swin_t_300ep_pretrained.pth"),
     "maskformer_swin_scratch": _maskformer(),
     "maskformer_resnet": _maskformer("resnet50-0676ba61.pth"),
-    "kmeans_dino": Method(_CLUSTERS, _DINO_BASE),  # these learn nothing
-    "spectral_dino": Method(_CLUSTERS, _DINO_BASE),
+    "kmeans_dino": _clusters(_DINO_BASE),  # these learn nothing
+    "spectral_dino": _clusters(_DINO_BASE),
     "kmeans_dinov2": _on_features(_STORED_CLUSTERS),
     "spectral_dinov2": _on_features(_STORED_CLUSTERS),
-    "kmeans_colour": Method(_CLUSTERS),
-    "spectral_colour": Method(_CLUSTERS),
+    "kmeans_colour": _clusters(),
+    "spectral_colour": _clusters(),
 }
 
 
 def network_entry(name: str | None) -> Network:
     """Look up a network. Components that another program wrote count as predicted from frames."""
-    return Network(*NETWORKS.get(name or "", Method("")))
+    return Network(**NETWORKS.get(name or "", Method(""))._asdict())
 
 
 def network_in(settings: Mapping[str, Any]) -> Network:

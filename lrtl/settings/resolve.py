@@ -92,6 +92,9 @@ def combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]:
     if (dataset, settings["flow"]["estimator"]) != ("davis", "raft_large"):
         settings["flow"]["davis_frames"] = "480p"
     network["decoder"] = choose_decoder(network["network"], network["decoder"])
+    if settings["training"]["precision"] == "network":
+        takes_half = "bfloat16" in network_entry(network["network"]).precisions
+        settings["training"]["precision"] = "auto" if takes_half else "float32"
     if _lacks_features(config, dataset) and settings["merge"]["affinity"] == "attention":
         settings["merge"]["affinity"] = "motion"
     return settings

@@ -433,8 +433,12 @@ class TrainConfig:
     """Steps during which the EMA weights are a plain copy."""
     ema_every: NonNegativeInt
     """Steps between updates of the EMA weights; 0 keeps the last weights."""
-    precision: Literal["auto", "float32", "bfloat16"]  # float16 would need its gradients scaled
-    """Precision of the network, or of MaskFormer's frozen backbone. auto is bfloat16 if faster."""
+    # float16 would need its gradients scaled.
+    precision: Literal["auto", "float32", "bfloat16", "network"]
+    """Precision of the network, or of MaskFormer's frozen backbone. auto is bfloat16 if faster.
+
+    In a config, network is float32 for U-Nets, AR's networks and your own, and else auto.
+    """
     checkpoint_every: PositiveInt
     """Steps between resume checkpoints."""
     workers: NonNegativeInt

@@ -11,6 +11,8 @@ import numpy as np
 from lrtl.datasets.layout import Sequence
 from lrtl.files.images import resize_frame
 from lrtl.files.sources import checked_sha256
+from lrtl.machine.device import device
+from lrtl.machine.precision import resolve_precision
 from lrtl.models.feature_encoder import FeatureEncoder
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.grids import resized_points
@@ -29,6 +31,7 @@ class LongDis:
         self.links = Links(DisSource(video, (height, width), config.weights))
         self.frames, self.size = len(video.frames), config.size
         self.made_by = {"weights_sha256": checked_sha256(config.weights), "content": video.content}
+        self.made_by["features_precision"] = resolve_precision("auto", device())
 
     def track(
         self, points: np.ndarray, frame: int, first: int, last: int

@@ -9,6 +9,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from lrtl.machine.compute import Compute
 from lrtl.models.interface import Batch
 from lrtl.motion.reading import read_unscaled_flow, scale_flow
 from lrtl.motion.store import FLOW_SCALE, FlowStore, TrackStore
@@ -75,18 +76,18 @@ class Builder:
             drawn |= self.tracks.missing(_keys(drawn["sources"]))
         return drawn
 
-    def build(self, drawn: dict[str, Tensor], where: torch.device) -> dict[str, Tensor]:
+    def build(self, drawn: dict[str, Tensor], compute: Compute) -> dict[str, Tensor]:
         """Build the batch that `Quads.batch` describes. The tensors of `read` are used up."""
-        flips = drawn["flips"].tolist()
+        flips, where = drawn["flips"].tolist(), compute.device
         batch = to_device({name: drawn[name] for name in PICTURES if name in drawn}, where)
         for name, pairs in zip(FLOWS, drawn["pairs"], strict=False):
-            units = self.flows.get(_keys(pairs), drawn, where)
+            units = self.flows.get(_keys(pairs), drawn, compute)
             stacked = map(torch.stack, zip(*units, strict=True))
             batch[name] = scale_flow(*stacked, clip=self.samples.flow_clip)
         for name, values in batch.items():
             mirror(values, flips, is_flow=name in FLOWS)
         if self.track_stores:
-            units = self.tracks.get(_keys(drawn["sources"]), drawn, where)
+            units = self.tracks.get(_keys(drawn["sources"]), drawn, compute)
             batch |= build_tracks(drawn, units, flips, where)
         return batch
 

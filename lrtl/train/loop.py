@@ -18,8 +18,8 @@ from tqdm import tqdm
 from lrtl.files.code import code_of
 from lrtl.files.runs import SNAPSHOTS, growing_metrics
 from lrtl.files.tables import write_csv
-from lrtl.machine.device import device
-from lrtl.machine.precision import autocast, is_fast, resolve_precision, with_tf32
+from lrtl.machine.compute import Compute
+from lrtl.machine.precision import is_fast, with_tf32
 from lrtl.models.building import copy_network, start_training
 from lrtl.models.interface import Batch, Objective
 from lrtl.settings.stages import TrainConfig
@@ -49,9 +49,9 @@ def fit(
     out: Path,
     stop: Event | None = None,
     keeps_snapshots: bool = False,
-    judge: Callable[[nn.Module], dict[str, Any]] | None = None,
+    judge: Callable[[nn.Module, Compute], dict[str, Any]] | None = None,
     shows_masks: bool = False,
-    build: Callable[[Tensors, torch.device], Tensors] = to_device,
+    build: Callable[[Tensors, Compute], Tensors] | None = None,
 ) -> None:
     """Train a model and save its averaged weights.
 
@@ -79,22 +79,23 @@ def fit(
         judge: describes the trained model for `config.yaml`. A `failure` there is a warning.
         shows_masks: whether the model maps `frames` to logits, which TensorBoard then shows.
         build: turns the result of `batch`, as tensors on the host, into a batch on the device.
+            By default, they are only moved there.
 
     Raises:
         FloatingPointError: the loss or its gradient is not finite; the step is named.
         InterruptedError: it was told to stop; the step it goes on from is named.
     """
-    where = device()
     checkpoint = Path(f"{out}.checkpoint")
     code = code_of(getattr(part, "__module__", "") for part in (fit, model, batch, objective))
     state = load_checkpoint(checkpoint, settings, code)
-    trainer = Trainer(model, training, where, _precision(training.precision, where, state))
+    compute = _start_compute(training.precision, state)
+    trainer = Trainer(model, training, compute)
     state, average = state or {}, trainer.average
     for name, part in trainer.parts.items() if state else ():
         part.load_state_dict(state[name])
     step, metrics, unread = state.get("step", 0), state.get("metrics", []), []  # `step` is the next
-    precisions = list(dict.fromkeys([*state.get("precisions", []), trainer.precision]))
-    print(f"Training in {trainer.precision}")
+    precisions = list(dict.fromkeys([*state.get("precisions", []), compute.precision]))
+    print(f"Training in {compute.precision}")
     snapshots = Snapshots(out, average, training.steps, settings, state.get(SNAPSHOTS))
     # The first collapse is kept, because a run that regains its contrast can still be poor.
     collapse, warned = state.get("collapse"), set[str]()
@@ -118,11 +119,11 @@ def fit(
         save_checkpoint(checkpoint, {**parts, **about, "settings": settings})
 
     steps = range(step, training.steps)
-    batches = read_ahead(Steps(batch, seed), steps, training.workers, where.type == "cuda", stop)
+    batches = read_ahead(Steps(batch, seed), steps, training.workers, compute.is_gpu, stop)
     bar = tqdm(desc="train", total=steps.stop, initial=step, unit="step")
     with _cancelling_deadline(stop), closing(batches), closing(watcher), bar:
         for drawn in pace.timed(batches):
-            tensors = build(drawn, where)
+            tensors = build(drawn, compute) if build else to_device(drawn, compute.device)
             try:
                 terms = trainer.losses(objective, tensors, seed, step)
             except (RuntimeError, TypeError) as error:
@@ -156,7 +157,7 @@ def fit(
 
     if steps:
         print(f"Trained {pace.summary()}")
-    verdict = {"collapse": collapse} if collapse else judge(average) if judge else {}
+    verdict = {"collapse": collapse} if collapse else judge(average, compute) if judge else {}
     write_csv(pd.DataFrame(metrics), out / METRICS)
     outcome: dict[str, Any] = {"computed_in": precisions}
     outcome |= snapshots.publish() if keeps_snapshots else {}
@@ -176,11 +177,10 @@ class Trainer:
     do, in either direction.
     """
 
-    def __init__(
-        self, model: nn.Module, training: TrainConfig, where: torch.device, precision: str
-    ) -> None:
-        self.model, self.training, self.where, self.precision = model, training, where, precision
-        start_training(model).to(where)
+    def __init__(self, model: nn.Module, training: TrainConfig, compute: Compute) -> None:
+        self.model, self.training, self.compute = model, training, compute
+        precision = compute.precision
+        start_training(model).to(compute.device)
         would_copy = any(isinstance(part, nn.InstanceNorm2d) for part in model.modules())
         if not (would_copy or hasattr(model, "keeps_layout")):
             model.to(memory_format=torch.channels_last)
@@ -188,7 +188,7 @@ class Trainer:
         groups = parameter_groups(model, training.weight_decay)
         self.optimizer = Muon(groups, precision) if training.optimizer == "muon" else AdamW(groups)
         self.parts = {"model": model, "average": self.average, "optimizer": self.optimizer}
-        self.allows_tf32 = where.type == "cuda" and precision != "float32"
+        self.allows_tf32 = compute.is_gpu and precision != "float32"
         self.outputs: list[Any] = []  # of the network, in the current step
 
     def losses(self, objective: Objective, batch: Tensors, seed: int, step: int) -> Tensors:
@@ -212,18 +212,21 @@ class Trainer:
 
     def _forward(self, *inputs: Tensor) -> Any:
         tf32 = with_tf32() if self.allows_tf32 else nullcontext()
-        with autocast(self.where, self.precision), tf32:
+        with self.compute.autocast(), tf32:
             self.outputs.append(self.model(*inputs))
         return self.outputs[-1]
 
 
-def _precision(wanted: str, where: torch.device, state: dict | None) -> str:
-    """Resolve a precision. A resumed `auto` run keeps its own, unless that is slow here."""
+def _start_compute(wanted: str, state: dict | None) -> Compute:
+    """Open the device. A resumed `auto` run keeps its precision, unless that is slow here."""
+    if wanted == "network":
+        raise ValueError("the precision network is for configs; pass auto, float32 or bfloat16")
+    compute = Compute.start(wanted)
     if wanted == "auto" and state and state["precisions"]:
         before = state["precisions"][-1]
-        if is_fast(before, where):
-            return before
-    return resolve_precision(wanted, where)
+        if is_fast(before, compute.device):
+            return compute.in_precision(before)
+    return compute
 
 
 class _Terminated(Event):

@@ -9,11 +9,12 @@ import torch
 from torch import Tensor
 from torch.utils.data import get_worker_info
 
+from lrtl.machine.compute import Compute
 from lrtl.models.interface import Batch
 
 HOST_BYTES = 3 * 2**30  # of tracks, and of flow, that training on a CPU keeps
 MIN_HIT_RATE = 0.1  # a cache that holds a smaller fraction of the data is not worth its memory
-MIN_FREE = 1 / 3  # of a GPU's memory, which is left to the steps and to other jobs
+MIN_FREE = 1 / 3  # of a job's budget on a GPU, which is left to the steps and to other jobs
 
 Key = tuple[int, int, int]  # the sequence, the frame, and which of that frame's units
 
@@ -56,13 +57,13 @@ class Resident:
         }
 
     def get(
-        self, keys: list[Key], given: dict[str, Tensor], where: torch.device
+        self, keys: list[Key], given: dict[str, Tensor], compute: Compute
     ) -> list[list[Tensor]]:
         """Give some units on a device. `given` has those that `missing` has read."""
-        units = {key: self._unit(key, given, where) for key in dict.fromkeys(keys)}
+        units = {key: self._unit(key, given, compute.device) for key in dict.fromkeys(keys)}
         new = {key: unit for key, unit in units.items() if key not in self.kept}
         size = sum(part.nbytes for unit in new.values() for part in unit)
-        if new and self._has_room(size, size * self.total / len(new), where):
+        if new and self._has_room(size, size * self.total / len(new), compute):
             self.kept |= new
             self.bytes += size
             for key in new:
@@ -76,10 +77,9 @@ class Resident:
         parts = parts or [*map(torch.from_numpy, self.read(*key))]
         return [part.to(where, non_blocking=where.type == "cuda") for part in parts]
 
-    def _has_room(self, size: int, size_of_all: float, where: torch.device) -> bool:
-        if where.type == "cuda":
-            free, total = torch.cuda.mem_get_info(where)
-            return free > MIN_FREE * total
+    def _has_room(self, size: int, size_of_all: float, compute: Compute) -> bool:
+        if compute.is_gpu:
+            return torch.cuda.memory_reserved(compute.device) < (1 - MIN_FREE) * compute.gpu_bytes
         worker = get_worker_info()
         limit = HOST_BYTES // (worker.num_workers if worker else 1)
         return max(self.bytes + size, MIN_HIT_RATE * size_of_all) <= limit

@@ -19,6 +19,7 @@ from torch.utils.data import default_convert
 from lrtl.datasets.layout import Sequence, checked_masks
 from lrtl.files.images import read_mask
 from lrtl.files.on_demand import OnDemand
+from lrtl.machine.compute import Compute
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import training_frame
 from lrtl.models.interface import Batch
@@ -277,11 +278,11 @@ class Quads:
             mirror(torch.from_numpy(values), [one.is_flipped for one in images])
         return augment(rng, *pictures)
 
-    def build(self, drawn: dict[str, Tensor], where: torch.device) -> dict[str, Tensor]:
+    def build(self, drawn: dict[str, Tensor], compute: Compute) -> dict[str, Tensor]:
         """Turn the result of `draw`, as tensors on the host, into the batch on a device."""
         if self.samples.augment:
-            return to_device(drawn, where)
-        return self.builder.build(drawn, where)
+            return to_device(drawn, compute.device)
+        return self.builder.build(drawn, compute)
 
     def batch_of(self, index: int, images: list[Image], flip: bool = False) -> Batch:
         """Build the batch of some images of a sequence. It is always the same."""
@@ -290,7 +291,8 @@ class Quads:
         return self._on_cpu(self.builder.read(drawn))
 
     def _on_cpu(self, drawn: Batch) -> Batch:
-        return {name: x.numpy() for name, x in self.build(default_convert(drawn), CPU).items()}
+        built = self.build(default_convert(drawn), Compute(CPU))
+        return {name: x.numpy() for name, x in built.items()}
 
     def _draw_items(self, rng, seed: int, step: int) -> np.ndarray:
         """The items of a step: drawn each by itself, or the next of all of them in random order."""

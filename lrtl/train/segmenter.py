@@ -22,7 +22,7 @@ from lrtl.files.whole import checked, sha256_of, sha256_of_folder
 from lrtl.files.yaml_files import load_yaml
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.losses import target_loss
-from lrtl.machine.device import device
+from lrtl.machine.compute import Compute
 from lrtl.models.building import build_network
 from lrtl.models.feature_store import FeatureStore, write_features
 from lrtl.models.interface import Batch, Forward
@@ -74,7 +74,7 @@ def train_segmenter(
             further teachers may follow in the same order; their labels are averaged.
         gaps: one list of frame gaps per sequence, such as 1,2. It overrides `samples.quad_gaps`.
         features: one feature store per sequence, if the network is trained on stored features.
-        positions: one file of `lrtl excerpts` per sequence. Without them, excerpts lie as in 0.7.0.
+        positions: one file of `lrtl excerpts` per sequence. The default is the choice `even`.
     """
     targets, stages = targets or [], (samples, network, losses, training)
     stores = flow, tracks, targets, gaps, features, positions
@@ -153,15 +153,15 @@ def train(
     def draw(seed: int, step: int) -> Batch:
         return quads.draw(seed, step) | (views.batch(seed, step) if views else {})
 
-    def build(drawn: dict[str, torch.Tensor], where: torch.device) -> dict[str, torch.Tensor]:
+    def build(drawn: dict[str, torch.Tensor], compute: Compute) -> dict[str, torch.Tensor]:
         of_views = {name: x for name, x in drawn.items() if name.startswith("view_")}
-        return quads.build(drawn, where) | to_device(of_views, where)
+        return quads.build(drawn, compute) | to_device(of_views, compute.device)
 
-    def judge(trained: nn.Module) -> dict:
+    def judge(trained: nn.Module, compute: Compute) -> dict:
         if samples.augment or not training.steps:  # there is no flow, or nothing was learned
             return {}
         first = (quads.draw(seed, step) for step in range(min(BATCHES, training.steps)))
-        return judge_network(trained, (build(default_convert(one), device()) for one in first))
+        return judge_network(trained, (build(default_convert(one), compute) for one in first))
 
     text = settings_text(settings)
     fit(

@@ -62,8 +62,10 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
             assert config["tables"][dataset] == rows
         for run, settings in was["runs"].items():
             keys = differences(describe_run(config, *run.split()), settings)
-            changed |= {(preset, key) for key in keys}
-    assert changed == set()
+            changed |= {(preset, run, key) for key in keys}
+    # These two are trained on another dataset, so nothing reads their precision on this one.
+    unread = "sprites layered", "sprites refined"
+    assert changed == {("paper", run, "training.precision") for run in unread}
 
 
 def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():

@@ -78,6 +78,28 @@ def test_attention_in_blocks_equals_torch():
     torch.testing.assert_close(feature_encoder.attend_in_blocks(*inputs), expected)
 
 
+def test_a_store_that_goes_on_in_another_precision_is_begun_again(
+    short, network, tmp_path, monkeypatch
+):
+    write = FeatureStore.write
+
+    def interrupt(store, frame, *arrays):
+        write(store, frame, *arrays)
+        raise KeyboardInterrupt
+
+    def encode(name, is_fast):
+        monkeypatch.setattr("lrtl.machine.precision.has_fast_bfloat16", lambda: is_fast)
+        write_features(short.folder, tmp_path / name, network.backbone_weights, network.frame_size)
+        return tmp_path / name
+
+    monkeypatch.setattr(feature_encoder, "INT8_STEP", 0.01)
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        patch.setattr(FeatureStore, "write", interrupt)
+        encode("cut.zarr", is_fast=True)
+    assert_same_bytes(encode("cut.zarr", is_fast=False), encode("whole.zarr", is_fast=False))
+    assert FeatureStore.open(tmp_path / "cut.zarr").attributes["precision"] == "float32"
+
+
 def test_an_interrupted_store_resumes(short, network, stored, tmp_path, monkeypatch):
     written, write = [], FeatureStore.write
 

@@ -1,5 +1,9 @@
 """Float16 is used only where a sample agrees with float32, and a store has one precision."""
 
+import json
+from types import SimpleNamespace
+from unittest.mock import Mock
+
 import numpy as np
 import pytest
 import torch
@@ -10,13 +14,19 @@ from lrtl.files.images import resize_frame
 from lrtl.machine import precision as machine
 from lrtl.motion.estimators.raft import Raft, RaftFlow
 from lrtl.motion.flow import estimate_flow
+from lrtl.motion.precision_check import moving_frame
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
-from lrtl.settings.methods import TRACKERS
+from lrtl.settings.methods import ALL_PRECISIONS, TRACKERS
 from lrtl.settings.stages import FlowConfig
 from tests.conftest import assert_same_bytes, tracks_config
 
 SIZE = (64, 96)
+
+
+@pytest.fixture
+def sampled_at_the_start(monkeypatch):
+    monkeypatch.setattr("lrtl.motion.tracks.moving_frame", lambda *_: 0)
 
 
 @pytest.fixture
@@ -29,8 +39,9 @@ class Shifted:
 
     size, made_by = SIZE, {}
 
-    def __init__(self, frames, shift=0.0, hidden=0.0, overflows=None):
+    def __init__(self, frames, shift=0.0, hidden=0.0, overflows=(), lost=0.0, chaos=0.0):
         self.frames, self.shift, self.hidden, self.overflows = frames, shift, hidden, overflows
+        self.lost, self.chaos = lost, chaos
 
     def use_precision(self, precision):
         self.is_half = precision == "float16"
@@ -39,8 +50,12 @@ class Shifted:
         positions = np.repeat(points[None], last - first + 1, 0)
         visible = np.ones_like(positions[:, 0], bool)
         if self.is_half:
-            positions[:, 0] += np.inf if frame == self.overflows else self.shift
+            positions[:, 0] += np.inf if frame in self.overflows else self.shift
+            nearest = np.argsort(np.hypot(points[0] - 70, points[1] - 20))
+            positions[:, 1, nearest[: round(self.lost * len(nearest))]] += 3
             visible[:, : round(self.hidden * points.shape[1])] = False
+        if (points != points.round()).any():
+            positions[:, 0] += self.chaos
         return positions, visible
 
 
@@ -50,7 +65,8 @@ def track(short, tmp_path, monkeypatch):
 
     def run(precision="float16", part="1/1", **faults):
         tracker = Shifted(len(short.frames), **faults)
-        monkeypatch.setitem(TRACKERS, "cotracker2", lambda *_: tracker)
+        method = Mock(return_value=tracker, precisions=ALL_PRECISIONS)
+        monkeypatch.setitem(TRACKERS, "cotracker2", method)
         config = tracks_config(2, 4, tracker="chained_flow", size=SIZE, precision=precision)
         object.__setattr__(config, "tracker", "cotracker2")
         track_sequence(short.folder, tmp_path / "tracks.zarr", config, part)
@@ -65,11 +81,17 @@ def track(short, tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("faults", "precision", "figures"),
     [
-        ({"shift": 0.25}, "float16", (0.25, 0)),
-        ({"shift": 0.26}, "float32", (0.26, 0)),
-        ({"hidden": 7 / 384}, "float16", (0, 7 / 384)),
-        ({"hidden": 8 / 384}, "float32", (0, 8 / 384)),
-        ({"overflows": 0}, "float32", (None, 0)),
+        ({"shift": 0.25}, "float16", (0.25, 0, 0)),
+        ({"shift": 0.26}, "float32", (0.26, 0, 0)),
+        ({"hidden": 7 / 384}, "float16", (0, 7 / 384, 0)),
+        ({"hidden": 8 / 384}, "float32", (0, 8 / 384, 0)),
+        ({"overflows": range(99)}, "float32", (None, 0, None)),
+        ({"lost": 0.02}, "float32", (0, 0, 8 / 384)),
+        ({"lost": 0.45}, "float32", (0, 0, 173 / 384)),
+        ({"lost": 0.005}, "float16", (0, 0, 2 / 384)),
+        ({"shift": 0.625, "chaos": 0.5}, "float16", (0.625, 0, 0)),
+        ({"shift": 0.875, "chaos": 0.5}, "float32", (0.875, 0, 0)),
+        ({"lost": 0.02, "chaos": 0.5}, "float32", (0, 0, 8 / 384)),
     ],
 )
 def test_a_sample_decides_on_the_precision_of_tracks(
@@ -77,22 +99,26 @@ def test_a_sample_decides_on_the_precision_of_tracks(
 ):
     attributes, shifts = track(**faults)
     assert attributes["precision"] == precision
-    assert (*attributes["precision_check"].values(),) == pytest.approx(figures, abs=1e-4)
+    *of_float16, of_float32 = attributes["precision_check"].values()
+    assert (*of_float16,) == pytest.approx(figures, abs=1e-4)
+    assert (*of_float32.values(),) == pytest.approx((faults.get("chaos", 0), 0, 0), abs=1e-4)
     assert shifts == {faults.get("shift", 0) if precision == "float16" else 0}
     assert ("Computing in float32" in capsys.readouterr().out) == (precision == "float32")
 
 
 def test_an_overflow_after_the_sample_starts_the_store_again_in_float32(
-    tensor_cores, track, capsys
+    tensor_cores, sampled_at_the_start, track, capsys
 ):
-    attributes, shifts = track(shift=0.125, overflows=3)
+    attributes, shifts = track(shift=0.125, overflows=[3])
     assert (attributes["precision"], shifts) == ("float32", {0})
     assert "overflowed in the tracks of frame 3" in capsys.readouterr().out
 
 
-def test_a_part_that_overflows_stops_and_names_the_remedy(tensor_cores, track):
+def test_a_part_that_overflows_stops_and_names_the_remedy(
+    tensor_cores, sampled_at_the_start, track
+):
     with pytest.raises(ValueError, match=r"frame 1 .* not finite.*float32"):
-        track(part="1/2", overflows=1)
+        track(part="1/2", overflows=[1])
 
 
 @pytest.mark.parametrize(
@@ -122,10 +148,12 @@ def flow(short, tmp_path):
     torch.manual_seed(0)
     torch.save(Raft(small=True).state_dict(), tmp_path / "raft.pth")
 
-    def run(precision, estimator="raft_small"):
+    def run(precision, estimator="raft_small", part="1/1"):
         weights = tmp_path / "raft.pth" if estimator == "raft_small" else None
         out = tmp_path / f"{precision}.zarr"
-        estimate_flow(short.folder, out, FlowConfig(estimator, SIZE, (2,), 2, precision, weights))
+        estimate_flow(
+            short.folder, out, FlowConfig(estimator, SIZE, (2,), 2, precision, weights), part
+        )
         return out
 
     return run
@@ -157,6 +185,56 @@ def test_flow_that_float16_moves_is_computed_in_float32(tensor_cores, flow, monk
     assert found.attributes["precision"] == "float32"
     assert found.attributes["precision_check"]["median_px"] > 0.05
     assert (found.read(1, 2) == exact.read(1, 2)).all()
+
+
+@pytest.mark.long
+def test_an_error_on_a_small_object_keeps_flow_in_float32(tensor_cores, flow, monkeypatch):
+    estimate = RaftFlow.flow
+
+    def spoiled(self, first, second):
+        flows = estimate(self, first, second)
+        flows[..., 20:31, 60:71] += 3 * (self.precision == "float16")
+        return flows
+
+    monkeypatch.setattr(RaftFlow, "flow", spoiled)
+    attributes = FlowStore.open(flow("float16")).attributes
+    check = attributes["precision_check"]
+    assert attributes["precision"] == "float32"
+    assert check["large_errors"] == pytest.approx(0.02, abs=1e-3)
+    assert check["median_px"] < 0.02
+    assert check["float32"] == pytest.approx({"median_px": 0, "large_errors": 0}, abs=1e-3)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("is_fast", "precision"), [(True, "bfloat16"), (False, "float32")])
+def test_auto_keeps_its_precision_on_another_kind_of_cpu(flow, monkeypatch, is_fast, precision):
+    monkeypatch.setattr(machine, "has_fast_bfloat16", lambda: is_fast)
+    flow("auto", part="1/2")
+    monkeypatch.setattr(machine, "has_fast_bfloat16", lambda: not is_fast)
+    assert_same_bytes(flow("auto"), flow(precision))
+
+
+@pytest.mark.long
+def test_an_unfinished_store_that_states_auto_is_begun_again(flow, monkeypatch):
+    monkeypatch.setattr(machine, "has_fast_bfloat16", lambda: True)
+    about = flow("auto", part="1/2").with_suffix(".zarr.partial") / "zarr.json"
+    stated = json.loads(about.read_text())
+    stated["attributes"]["precision"] = "auto"
+    about.write_text(json.dumps(stated))
+    monkeypatch.setattr(machine, "has_fast_bfloat16", lambda: False)
+    assert_same_bytes(flow("auto"), flow("float32"))
+
+
+@pytest.mark.parametrize("moves_from", [3, 20, 33])
+def test_the_sample_is_where_something_moves_and_not_at_a_cut(moves_from):
+    def frame(index):
+        image = np.full((*SIZE, 3), 40 if index < 12 else 120, np.uint8)
+        left = 10 + 5 * np.clip(index - moves_from, 0, 4)
+        image[20:28, left : left + 8] = 255
+        return image
+
+    video = SimpleNamespace(frames=range(40), frame=frame)
+    assert moves_from <= moving_frame(video, 2) <= moves_from + 2
 
 
 @pytest.mark.long

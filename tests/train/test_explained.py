@@ -54,7 +54,7 @@ def test_the_log_and_the_workflow_name_a_failed_run(tmp_path, capsys, first, fai
         return {"loss": 0 * forward(batch["frames"]).sum()}
 
     arguments = model, lambda *_: batch, objective, TRAINING, 0, "a: 1\n", run
-    fit(*arguments, judge=lambda trained: judge_network(trained, [batch]))
+    fit(*arguments, judge=lambda trained, _: judge_network(trained, [batch]))
     warn_below_the_table(run)
     for text in capsys.readouterr():
         assert (f"{run} may have failed: its masks explain only" in text) == fails

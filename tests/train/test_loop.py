@@ -171,12 +171,12 @@ def test_a_run_by_auto_goes_on_on_another_kind_of_machine(motions, tmp_path, mon
         return original(masks, batch, losses, step)
 
     monkeypatch.setattr(segmenter, "loss_terms", killed)
-    monkeypatch.setattr(module, "resolve_precision", lambda *asked: "bfloat16")
+    monkeypatch.setattr("lrtl.machine.compute.resolve_precision", lambda *asked: "bfloat16")
     with pytest.raises(KeyboardInterrupt):
         train(motions, SAMPLES, NETWORK, LOSSES, training, 0, out)
     steps = []
     monkeypatch.setattr(segmenter, "loss_terms", lambda *a: steps.append(a[3]) or original(*a))
-    monkeypatch.setattr(module, "resolve_precision", lambda *asked: "float32")
+    monkeypatch.setattr("lrtl.machine.compute.resolve_precision", lambda *asked: "float32")
     monkeypatch.setattr(precision, "has_fast_bfloat16", lambda: False)
     train(motions, SAMPLES, NETWORK, LOSSES, training, 0, out)
     assert steps == list(range(5, 12))

@@ -11,6 +11,7 @@ from torch import nn
 
 from lrtl.files.runs import growing_metrics
 from lrtl.machine import precision
+from lrtl.machine.compute import Compute
 from lrtl.train import metrics
 from lrtl.train.loop import Trainer, fit
 from lrtl.train.watching import Watcher
@@ -65,7 +66,7 @@ class Probe(torch.autograd.Function):
 @pytest.mark.parametrize("allows_tf32", [False, True])
 def test_only_the_network_may_use_tf32(allows_tf32):
     model, in_network, in_loss = nn.Linear(4, 1), [], []
-    trainer = Trainer(model, TRAINING, torch.device("cpu"), "float32")
+    trainer = Trainer(model, TRAINING, Compute(torch.device("cpu")))
     assert not trainer.allows_tf32
     trainer.allows_tf32 = allows_tf32
     model.register_forward_hook(lambda _model, _inputs, output: Probe.apply(output, in_network))

@@ -9,6 +9,8 @@ import yaml
 
 from lrtl.files.whole import RECORD, write_sums
 from lrtl.motion.estimators.raft import Raft
+from lrtl.settings.layers import ROOT, layered
+from lrtl.settings.resolve import resolve
 from tests.dry_runs import dry_run
 
 FLOW = "results/flow/demo/comet/raft_small.zarr"
@@ -60,3 +62,19 @@ def test_flow_in_float16_is_computed_again_for_float32(work):
     assert not dry_run(work, FLOW, really=True).jobs
     configure(work, "float32")
     assert "precision was float16, is now float32" in dry_run(work, FLOW).text
+
+
+@pytest.mark.parametrize(
+    ("network", "precision"),
+    [
+        ("unet", "float32"),
+        ("refiner_dino", "float32"),
+        ("mine.py:build", "float32"),
+        ("maskformer_dino", "auto"),
+        ("maskformer_swin", "auto"),
+    ],
+)
+def test_at_paper_the_network_decides_on_the_precision_of_a_new_row(network, precision):
+    rows = {"mine": {"network": {"network": network}}}
+    config = layered(ROOT, overrides={"preset": "paper", "experiments": rows})
+    assert resolve(config, "davis", "mine")["training"]["precision"] == precision

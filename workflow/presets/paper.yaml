@@ -17,6 +17,8 @@ tracks:
 training:
   # This is the cap of the authors' training command.
   ema_cap: 0.99
+  # The trained layers of the papers' networks stay in float32.
+  precision: network
 
 # The remaining keys lie over the top-level keys of the same name when this preset is chosen.
 
@@ -36,22 +38,3 @@ datasets:
 experiments:
   # It reads no tracks, and would be trained again for another count.
   lrtl_self_trained: {samples: {track_count: 25000}}
-  # These have no frozen MaskFormer backbone. With auto, their trained layers would get bfloat16.
-  unet: {training: {precision: float32}}
-  gwm_unet: {training: {precision: float32}}
-  layered: {training: {precision: float32}}
-  layered_adapted: {training: {precision: float32}}
-  ar_corrector: {training: {precision: float32}}
-  ar_corrector_alone: {training: {precision: float32}}
-  refined: {training: {precision: float32}}
-  refined_background1: {training: {precision: float32}}
-  refined_by5: {training: {precision: float32}}
-  refined_by15: {training: {precision: float32}}
-  refined_correspondence: {training: {precision: float32}}
-  refined_dinov2: {training: {precision: float32}}
-  refined_mae: {training: {precision: float32}}
-  refined_places: {training: {precision: float32}}
-  refined_scores: {training: {precision: float32}}
-  refined_shares: {training: {precision: float32}}
-  refined_window5: {training: {precision: float32}}
-  refined_window10: {training: {precision: float32}}

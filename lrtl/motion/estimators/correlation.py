@@ -7,6 +7,7 @@ from torch import Tensor
 LEVELS = 4  # of the correlation pyramid
 HELD_BYTES = 2**32  # of correlations held on a CPU
 BLOCK_BYTES = 2**28  # of correlations made at once, unless all of them are held on a GPU
+CUDNN_SOURCES = 196_605  # pixels in one look-up; cuDNN's grid sampler refuses more
 
 
 class Correlations:
@@ -31,6 +32,8 @@ class Correlations:
         self.block = max(BLOCK_BYTES // source_bytes, 1)
         if not first.is_cpu and 2 * height * width * source_bytes <= budget:
             self.block = height * width
+        if not first.is_cpu:
+            self.block = min(self.block, max(CUDNN_SOURCES // batch, 1))
         self.sources = sources.split(self.block, 1)
         hold = budget // (self.block * source_bytes)
         self.held = [self._pyramid(block) for block in self.sources[:hold]]

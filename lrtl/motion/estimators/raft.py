@@ -16,9 +16,9 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.files.weights import load_weights
-from lrtl.machine.device import device, memory_bytes, to_host
+from lrtl.machine.compute import Compute
+from lrtl.machine.device import to_host
 from lrtl.machine.guest import private_random
-from lrtl.machine.precision import autocast
 from lrtl.motion.estimators.correlation import HELD_BYTES, LEVELS, Correlations, pyramid_bytes
 from lrtl.motion.estimators.layers import (
     BottleneckBlock,
@@ -163,25 +163,26 @@ def gpu_batch(size: tuple[int, int], free_bytes: int) -> tuple[int, int]:
 class RaftFlow:
     """RAFT (Teed and Deng 2020); a frame is encoded once for all the pairs it is in."""
 
-    def __init__(self, config: FlowConfig) -> None:
-        self.device, self.precision = device(), config.precision
+    def __init__(self, config: FlowConfig, compute: Compute | None = None) -> None:
+        self.compute = compute or Compute.start(config.precision)
+        self.device, self.precision = self.compute.device, self.compute.precision
         self.model = shared_raft(config.estimator != "raft_large", config.weights, self.device)
         self.updates, self.size = config.updates, config.size
         self.batch, self.budget = 1, HELD_BYTES
-        if self.device.type == "cuda":
-            self.batch, self.budget = gpu_batch(self.size, memory_bytes(self.device))
+        if self.compute.is_gpu:
+            self.batch, self.budget = gpu_batch(self.size, self.compute.gpu_bytes)
 
     @torch.inference_mode()
-    def encode(self, frame: np.ndarray) -> Encoding:
-        """Encode an RGB frame (H, W, 3) uint8."""
+    def encode(self, frame: np.ndarray, factor: float = 1) -> Encoding:
+        """Encode an RGB frame (H, W, 3) uint8, with its values times a factor."""
         image = torch.from_numpy(frame).permute(2, 0, 1)[None]  # (1, 3, H, W)
-        with autocast(self.device, self.precision):
-            return self.model.encode(image.to(self.device))
+        with self.compute.autocast():
+            return self.model.encode(factor * image.to(self.device))
 
     @torch.inference_mode()
     def flow(self, first: list[Encoding], second: list[Encoding]) -> np.ndarray:
         """Return the flows (B, 2, H, W) float32 in pixels from B frames to B others."""
         frames = [Encoding(*map(torch.cat, zip(*many, strict=True))) for many in (first, second)]
-        with autocast(self.device, self.precision):
+        with self.compute.autocast():
             flow = self.model.flow(*frames, self.size, self.updates, self.budget)
         return to_host(flow.float())

@@ -9,6 +9,7 @@ from typing import Any
 import cv2
 import numpy as np
 
+from lrtl.machine.compute import Compute
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.estimators.raft import Encoding, RaftFlow
 from lrtl.settings.stages import FlowConfig
@@ -25,16 +26,16 @@ MAX_DISAGREEMENT = 0.02  # fraction of the width; DIS is rejected further from R
 class RefinedFlow:
     """RAFT-small, then variational refinement (Brox et al. 2004), or DIS."""
 
-    def __init__(self, config: FlowConfig) -> None:
-        self.raft, self.dis = RaftFlow(config), DisFlow()
+    def __init__(self, config: FlowConfig, compute: Compute | None = None) -> None:
+        self.raft, self.dis = RaftFlow(config, compute), DisFlow()
         self.batch = self.raft.batch
         self.refinement = cv2.VariationalRefinement.create()
         self.refinement.setFixedPointIterations(REFINEMENT_STEPS)
         self.refinement.setAlpha(SMOOTHNESS)
 
-    def encode(self, frame: np.ndarray) -> tuple[np.ndarray, Encoding]:
-        """Return an RGB frame (H, W, 3) uint8 in grey, and RAFT's encoding of it."""
-        return self.dis.encode(frame), self.raft.encode(frame)
+    def encode(self, frame: np.ndarray, factor: float = 1) -> tuple[np.ndarray, Encoding]:
+        """Return an RGB frame (H, W, 3) uint8 in grey, and `RaftFlow.encode` of it."""
+        return self.dis.encode(frame), self.raft.encode(frame, factor)
 
     def flow(self, first: list[tuple], second: list[tuple]) -> np.ndarray:
         """Return the flows (B, 2, H, W) float32 in pixels from B frames to B others."""

@@ -14,7 +14,7 @@ import torch
 import torch.nn.functional as F
 
 from lrtl.datasets.layout import Sequence
-from lrtl.machine.precision import autocast
+from lrtl.machine.compute import Compute
 from lrtl.motion.trackers import learned
 from lrtl.settings.stages import TracksConfig
 
@@ -23,22 +23,28 @@ WINDOW, UPDATES = 16, 4
 VISIBLE = 0.6  # of visibility times confidence, as in the published evaluation
 
 
-def open_alltracker(source: Path, config: TracksConfig) -> "AllTracker":
+def open_alltracker(
+    source: Path, config: TracksConfig, compute: Compute | None = None
+) -> "AllTracker":
     """Build an AllTracker for a prepared sequence.
 
     Raises:
         ValueError: AllTracker's code is not there, or the weights are not of this model.
     """
     model = learned.import_code("alltracker").Net(WINDOW, init_weights=False)
-    return AllTracker(Sequence.distinct(source), config, learned.with_weights(model, config))
+    return AllTracker(
+        Sequence.distinct(source), config, learned.with_weights(model, config), compute
+    )
 
 
 class AllTracker(learned.Learned):
     """Tracks every pixel of the query frame, so that there are no auxiliary points."""
 
-    def __init__(self, sequence: Sequence, config: TracksConfig, model: Any) -> None:
+    def __init__(
+        self, sequence: Sequence, config: TracksConfig, model: Any, compute: Compute | None = None
+    ) -> None:
         height, width = (side * LONGEST // max(config.size) // 8 * 8 for side in config.size)
-        super().__init__(sequence, config, model, (height, width))
+        super().__init__(sequence, config, model, (height, width), compute)
 
     def track(self, points, frame, first, last):
         """Track points through a range of frames; see `Tracker.track`."""
@@ -62,6 +68,6 @@ class AllTracker(learned.Learned):
         """Flow in px from the first of some frames, visibility and confidence: (T, 4, h, w)."""
         where = next(self.model.parameters()).device
         video = self.images[frames][None].to(where)  # (1, T, 3, h, w)
-        with torch.inference_mode(), autocast(where, self.config.precision), learned.cuda_or_cpu():
+        with torch.inference_mode(), self.compute.autocast(), learned.cuda_or_cpu():
             flow, seen, *_ = self.model.forward_sliding(video, iters=UPDATES)
         return torch.cat([flow[0], seen[0]], dim=1).float().cpu()

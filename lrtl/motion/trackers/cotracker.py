@@ -7,7 +7,7 @@ own resolution. Licence of its code and weights: CC BY-NC 4.0, not for commercia
 
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from functools import lru_cache, partial
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -16,8 +16,7 @@ import torch
 from torch import Tensor
 
 from lrtl.datasets.layout import Sequence
-from lrtl.machine.device import memory_bytes
-from lrtl.machine.precision import autocast
+from lrtl.machine.compute import Compute
 from lrtl.motion.grids import AUXILIARY
 from lrtl.motion.trackers.cotracker2.network import Network, encode
 from lrtl.motion.trackers.cotracker_blocks import in_blocks
@@ -34,6 +33,7 @@ CLIP = 101  # frames tracked at once in the papers' released schedule
 AUXILIARY_OFFSETS = np.array([-7, 7])  # frames from the query frame to the auxiliary points
 BLOCKS_IN_MEMORY = 8  # a block of CoTracker2's correlations takes this part of a GPU
 CPU_BLOCK_BYTES = 2**28
+DECODERS = 2  # threads
 
 
 class Variant(NamedTuple):
@@ -63,7 +63,9 @@ VARIANTS = {
 }
 
 
-def open_cotracker(source: Path, config: TracksConfig) -> "CoTracker":
+def open_cotracker(
+    source: Path, config: TracksConfig, compute: Compute | None = None
+) -> "CoTracker":
     """Build a CoTracker for a prepared sequence.
 
     Raises:
@@ -73,7 +75,7 @@ def open_cotracker(source: Path, config: TracksConfig) -> "CoTracker":
     code = import_code("cotracker")
     model = code.build_cotracker(**variant.build)
     adapter = CoTracker2 if config.tracker == "cotracker2" else CoTracker
-    return adapter(Sequence.distinct(source), config, with_weights(model, config))
+    return adapter(Sequence.distinct(source), config, with_weights(model, config), compute)
 
 
 class CoTracker(Learned):
@@ -85,8 +87,10 @@ class CoTracker(Learned):
     points or begin after the last wanted frame are left out; the tracks stay the same.
     """
 
-    def __init__(self, sequence: Sequence, config: TracksConfig, model: Any) -> None:
-        super().__init__(sequence, config, model, tuple(model.model_resolution))
+    def __init__(
+        self, sequence: Sequence, config: TracksConfig, model: Any, compute: Compute | None = None
+    ) -> None:
+        super().__init__(sequence, config, model, tuple(model.model_resolution), compute)
         self.variant, self.auxiliary = (
             VARIANTS[config.tracker],
             AUXILIARY[config.auxiliary](self.size),
@@ -155,7 +159,7 @@ class CoTracker(Learned):
     def _forward(self, frames: np.ndarray, queries: np.ndarray) -> tuple[Tensor, Tensor]:
         """Call the published model: positions (T, N, 2) in its px, and visibility (T, N)."""
         where = next(self.model.parameters()).device
-        with autocast(where, self.config.precision), in_blocks(self.model):
+        with self.compute.autocast(), in_blocks(self.model):
             positions, *seen = self.model(
                 video=self.images[frames].to(where)[None],  # (1, T, 3, h, w)
                 queries=torch.tensor(queries, dtype=torch.float32, device=where)[None],
@@ -172,33 +176,39 @@ class CoTracker(Learned):
 
 
 class CoTracker2(CoTracker):
-    """CoTracker2 by our own forward pass. A thread decodes ahead, and encodings are kept."""
+    """CoTracker2 by our own forward pass. It keeps the encodings of the frames it used last."""
 
-    def __init__(self, sequence: Sequence, config: TracksConfig, model: Any) -> None:
-        super().__init__(sequence, config, model)
-        where = model.pos_emb.device
-        self.block_bytes = (
-            memory_bytes(where) // BLOCKS_IN_MEMORY if where.type == "cuda" else CPU_BLOCK_BYTES
-        )
-        self.use_precision(config.precision)
-        decoder = ThreadPoolExecutor(1, "lrtl-decode")
-        read = partial(read_frame, sequence, size=self.size, seen=self.seen)
-        decoded = [decoder.submit(read, frame) for frame in range(self.frames)]
-        decoder.shutdown(wait=False)
-
-        @lru_cache(kept_frames(config.radius, model.window_len))
-        def pyramid(frame: int) -> Tensor:
-            return encode(model, decoded[frame].result().to(where))
-
-        self.pyramid = pyramid
+    def __init__(
+        self, sequence: Sequence, config: TracksConfig, model: Any, compute: Compute | None = None
+    ) -> None:
+        super().__init__(sequence, config, model, compute)
+        self.block_bytes = self.compute.gpu_bytes // BLOCKS_IN_MEMORY or CPU_BLOCK_BYTES
+        self.use_precision(self.compute.precision)
+        self.pyramids: dict[int, Tensor] = {}  # by frame, in the order of their last use
 
     def use_precision(self, precision: str) -> None:
         """Multiply in another precision from now on. Frames are always encoded in float32."""
         super().use_precision(precision)
         self.network = Network(self.model, getattr(torch, precision), self.block_bytes)
 
+    def _encoded(self, frames: list[int]) -> list[Tensor]:
+        """Give the pyramids of some frames. Threads decode a few missing ones ahead."""
+        missing = [frame for frame in dict.fromkeys(frames) if frame not in self.pyramids]
+        for frame in self.pyramids.keys() & frames:
+            self.pyramids[frame] = self.pyramids.pop(frame)
+        kept = max(kept_frames(self.config.radius, self.model.window_len), len({*frames}))
+        for frame in [*self.pyramids][: max(len(self.pyramids) + len(missing) - kept, 0)]:
+            del self.pyramids[frame]
+
+        read = partial(read_frame, self.sequence, size=self.size, seen=self.seen)
+        with ThreadPoolExecutor(DECODERS, "lrtl-decode") as decoders:
+            images = decoders.map(read, missing, buffersize=DECODERS)
+            for frame, image in zip(missing, images, strict=True):
+                self.pyramids[frame] = encode(self.model, image.to(self.compute.device))
+        return [self.pyramids[frame] for frame in frames]
+
     def _forward(self, frames: np.ndarray, queries: np.ndarray) -> tuple[Tensor, Tensor]:
-        pyramids = [*map(self.pyramid, frames.tolist())]
+        pyramids = self._encoded(frames.tolist())
         positions, logits = self.network.track(pyramids, queries, UPDATES)
         return self._judged(positions, logits.sigmoid())
 

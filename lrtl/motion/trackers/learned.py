@@ -6,7 +6,6 @@ Their code is not part of this package and is imported when one of them is chose
 import importlib
 from collections.abc import Callable
 from contextlib import AbstractContextManager
-from dataclasses import replace
 from functools import cached_property
 from types import ModuleType
 from typing import Any
@@ -21,6 +20,7 @@ from torch import Tensor
 from lrtl.datasets.layout import Sequence
 from lrtl.files.sources import checked_sha256
 from lrtl.files.weights import load_weights
+from lrtl.machine.compute import Compute
 from lrtl.machine.device import device
 from lrtl.machine.packages import TRACKER_CODE
 from lrtl.settings.methods import TRACKERS
@@ -64,12 +64,18 @@ class Learned:
     """A published model and the frames of a sequence as it sees them."""
 
     def __init__(
-        self, sequence: Sequence, config: TracksConfig, model: Any, seen: tuple[int, int]
+        self,
+        sequence: Sequence,
+        config: TracksConfig,
+        model: Any,
+        seen: tuple[int, int],
+        compute: Compute | None = None,
     ) -> None:
         """Take frames that are `seen` at (h, w) px; points are in pixels of `config.size`."""
         self.model, self.config, self.size = model, config, tuple(config.size)
         self.sequence, self.seen, self.frames = sequence, seen, len(sequence.frames)
         self.scale = pixel_scale(self.size, seen)
+        self.compute = compute or Compute.start(config.precision)
         weights = checked_sha256(config.weights)
         self.made_by = {"weights_sha256": weights, "content": sequence.content}
 
@@ -80,7 +86,7 @@ class Learned:
 
     def use_precision(self, precision: str) -> None:
         """Compute in another precision from now on."""
-        self.config = replace(self.config, precision=precision)
+        self.compute = self.compute.in_precision(precision)
 
 
 def read_frames(sequence: Sequence, size: tuple[int, int], seen: tuple[int, int]) -> Tensor:

@@ -13,7 +13,7 @@ import numpy as np
 import torch
 
 from lrtl.datasets.layout import Sequence
-from lrtl.machine.precision import autocast
+from lrtl.machine.compute import Compute
 from lrtl.motion.trackers import learned
 from lrtl.settings.stages import TracksConfig
 
@@ -23,21 +23,23 @@ FEWEST = 8  # frames of a call; the model normalises over time, which over a few
 POINTS_AT_ONCE = 1024  # of a call, whose correlations with all frames are held together
 
 
-def open_pips(source: Path, config: TracksConfig) -> "Pips":
+def open_pips(source: Path, config: TracksConfig, compute: Compute | None = None) -> "Pips":
     """Build a PIPs++ for a prepared sequence.
 
     Raises:
         ValueError: the code of PIPs++ is not there, or the weights are not of this model.
     """
     model = learned.import_code("pips2").Pips(stride=8)
-    return Pips(Sequence.distinct(source), config, learned.with_weights(model, config))
+    return Pips(Sequence.distinct(source), config, learned.with_weights(model, config), compute)
 
 
 class Pips(learned.Learned):
     """Tracks points independently of each other, so that there are no auxiliary points."""
 
-    def __init__(self, sequence: Sequence, config: TracksConfig, model: Any) -> None:
-        super().__init__(sequence, config, model, RESOLUTION)
+    def __init__(
+        self, sequence: Sequence, config: TracksConfig, model: Any, compute: Compute | None = None
+    ) -> None:
+        super().__init__(sequence, config, model, RESOLUTION, compute)
 
     def track(self, points, frame, first, last):
         """Track points through a range of frames; see `Tracker.track`."""
@@ -60,7 +62,7 @@ class Pips(learned.Learned):
         """Positions (T, 2, N) from one call of the model."""
         where = next(self.model.parameters()).device
         still = torch.from_numpy(points * self.scale).T.expand(1, len(frames), -1, -1)
-        with torch.inference_mode(), autocast(where, self.config.precision), learned.cuda_or_cpu():
+        with torch.inference_mode(), self.compute.autocast(), learned.cuda_or_cpu():
             updates, *_ = self.model(
                 still.to(where), self.images[frames][None].to(where), iters=UPDATES, beautify=True
             )

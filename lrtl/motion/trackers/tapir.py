@@ -12,7 +12,7 @@ import numpy as np
 import torch
 
 from lrtl.datasets.layout import Sequence
-from lrtl.machine.precision import autocast
+from lrtl.machine.compute import Compute
 from lrtl.motion.trackers.learned import Learned, import_code, with_weights
 from lrtl.settings.stages import TracksConfig
 
@@ -36,7 +36,7 @@ TAPIR_VARIANTS = {
 }
 
 
-def open_tapir(source: Path, config: TracksConfig) -> "Tapir":
+def open_tapir(source: Path, config: TracksConfig, compute: Compute | None = None) -> "Tapir":
     """Build a TAPIR for a prepared sequence.
 
     Raises:
@@ -45,15 +45,17 @@ def open_tapir(source: Path, config: TracksConfig) -> "Tapir":
     variant = TAPIR_VARIANTS[config.tracker]
     code = import_code("tapnet")
     model = code.TAPIR(**variant.build, initial_resolution=(256, 256))
-    return Tapir(Sequence.distinct(source), config, with_weights(model, config))
+    return Tapir(Sequence.distinct(source), config, with_weights(model, config), compute)
 
 
 class Tapir(Learned):
     """Tracks points independently of each other, so that there are no auxiliary points."""
 
-    def __init__(self, sequence: Sequence, config: TracksConfig, model: Any) -> None:
+    def __init__(
+        self, sequence: Sequence, config: TracksConfig, model: Any, compute: Compute | None = None
+    ) -> None:
         seen = TAPIR_VARIANTS[config.tracker].resolution
-        super().__init__(sequence, config, model, seen)
+        super().__init__(sequence, config, model, seen, compute)
         self.images = self.images.permute(0, 2, 3, 1) / 127.5 - 1  # (F, h, w, 3)
 
     def track(self, points, frame, first, last):
@@ -72,7 +74,7 @@ class Tapir(Learned):
         where = next(self.model.parameters()).device
         x, y = points * self.scale + 0.5
         queries = np.stack([np.full_like(x, frame - first), y, x], 1)  # (N, 3)
-        with torch.inference_mode(), autocast(where, self.config.precision):
+        with torch.inference_mode(), self.compute.autocast():
             out = self.model(
                 self.images[None, first : last + 1].to(where),
                 torch.from_numpy(queries)[None].to(where),

@@ -3,6 +3,7 @@
 import pickle
 import weakref
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 
 import numpy as np
 import pytest
@@ -233,3 +234,13 @@ def test_threads_share_one_network_as_long_as_they_use_it(tmp_path):
     model = weakref.ref(estimators[0].model)
     del estimators
     assert model() is None
+
+
+@pytest.mark.parametrize("batch", [1, 7, 8])
+def test_a_look_up_on_a_large_card_stays_within_the_limit_of_cudnn(monkeypatch, batch):
+    monkeypatch.setattr(torch, "autocast", lambda *_, **__: nullcontext())  # it refuses meta
+    features = torch.empty(batch, 8, 1050 // 8, 1680 // 8, device="meta")
+    correlations = Correlations(features, features, 4, 2**40)
+    sources = [len(pyramid[0]) for pyramid in correlations.held]
+    assert max(sources) <= 196_605
+    assert sum(sources) == features[:, 0].numel()

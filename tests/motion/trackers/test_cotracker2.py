@@ -11,7 +11,7 @@ from bench.device import costs, tracker_costs
 from bench.device.tracing import GIB
 from bench.shared.cotracker import released_queries
 from bench.shared.frames import SIZE, Frames, moving_texture
-from lrtl.motion.trackers.cotracker import CoTracker2
+from lrtl.motion.trackers.cotracker import CoTracker2, kept_frames
 from lrtl.motion.trackers.cotracker2.correlation import Levels, correlate, pyramid_of
 from lrtl.motion.trackers.cotracker2.network import Network
 from lrtl.motion.trackers.cotracker2.transformer import over_time
@@ -140,6 +140,20 @@ def test_each_frame_is_encoded_once():
     for frame in (0, 5, 11):
         tracker.track(random_points(2), frame, max(frame - 6, 0), min(frame + 6, 11))
     assert sum(encoded) == 12
+
+
+@pytest.mark.long
+def test_a_long_video_is_decoded_and_kept_only_near_the_query(monkeypatch):
+    video, decoded = Frames(moving_texture(8) * 50), []
+    read = video.frame
+    video.frame = lambda frame: decoded.append(frame) or read(frame)
+    monkeypatch.setattr("lrtl.motion.trackers.cotracker.encode", lambda _, image: image[0, 0])
+    tracker = CoTracker2(video, CONFIG, two_layers())
+    assert not decoded
+    for first in range(0, 380, 10):
+        assert len(tracker._encoded([*range(first, first + 20)])) == 20
+        assert len(tracker.pyramids) <= kept_frames(CONFIG.radius, 8)
+        assert sorted(decoded) == [*range(first + 20)]
 
 
 @pytest.mark.long
