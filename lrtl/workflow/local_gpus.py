@@ -98,11 +98,9 @@ def share_gpus(workflow: Any, on_gpu: bool) -> int:
     granted = workflow.resource_settings
     if granted.nodes or not workflow.is_main_process:
         return MAX_THREADS
-    if on_gpu and _wants_cuda():
-        _name_cards(find_gpus())
-    workflow.lrtl_counts_gpus = workflow.global_resources.get("gpu").value is None
-    if workflow.lrtl_counts_gpus:
-        workflow.register_resource("gpu", find_gpus().places if on_gpu and _wants_cuda() else 1)
+    if workflow.global_resources.get("gpu").value is None:
+        workflow.lrtl_counts_gpus = on_gpu and _wants_cuda()
+        workflow.register_resource("gpu", find_gpus().places if workflow.lrtl_counts_gpus else 1)
     return min(max((granted.cores or 1) // gpu_jobs(workflow), 1), MAX_THREADS)
 
 
@@ -115,17 +113,13 @@ def grant_cards(workflow: Any, jobs: Sequence[Job]) -> None:
         return
     gpus = find_gpus().suiting(jobs)
     os.environ[NEED] = str(gpus.need_gb)
-    _name_cards(gpus)
-    if getattr(workflow, "lrtl_counts_gpus", False):
-        workflow.register_resource("gpu", gpus.places)
-
-
-def _name_cards(gpus: Gpus) -> None:
-    """Hide the cards that were not chosen from all jobs, also from those of the user's rules."""
-    # A guess could name an excluded card. The jobs ask CUDA, so they need no list to keep to it.
+    # The cards that were not chosen are hidden from all jobs, also from those of the user's rules.
+    # That needs certainty, because a guess could name an excluded card.
     can_name = gpus.visible.is_certain and gpus.chosen_index is None
     if can_name and 0 < len(gpus.used) < len(gpus.visible.likely):
         os.environ[VISIBLE] = ",".join(card.uuid for card in gpus.used)
+    if getattr(workflow, "lrtl_counts_gpus", False):
+        workflow.register_resource("gpu", gpus.places)
 
 
 def _wants_cuda() -> bool:

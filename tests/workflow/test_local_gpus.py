@@ -178,6 +178,18 @@ def test_jobs_see_only_idle_cards_and_a_limit_holds(machine, first_round):
 
 
 @pytest.mark.long
+def test_a_display_card_gets_no_job_and_an_index_stays_as_it_is(machine, first_round, monkeypatch):
+    machine(4 * [80000], display=True)
+    said = first_round()
+    assert len(re.search("chosen: (.*)", said)[1].split()) == 4
+    assert "visible: GPU-0,GPU-1,GPU-2,GPU-3\n" in said and "leaving 1 with less than" in said
+    monkeypatch.setenv(gpu.VISIBLE, "0")
+    machine(4 * [80000], pids=[(2, STRANGERS_PID)], display=True)
+    said = first_round()
+    assert len(re.search("chosen: (.*)", said)[1].split()) == 1 and "visible: 0\n" in said
+
+
+@pytest.mark.long
 def test_a_plan_is_shorter_on_a_faster_card(machine, tmp_path):
     def minutes(name):
         machine([80000], name=name)

@@ -169,7 +169,7 @@ def _check_gpu(jobs: Sequence[Job], conda: bool, starts_now: bool = True) -> Ite
         yield from _check_gpu_memory(jobs, memory, gpus)
         yield from _check_bfloat16(jobs, gpus.used)
         return
-    has = f"{cards[0].name} (driver {cards[0].driver})" if cards else "a GPU"
+    has = f"{gpus.used[0].name} (driver {gpus.used[0].driver})" if gpus.used else "a GPU"
     hours = _cpu_hours(jobs)
     problem = (
         f"{len(jobs)} jobs are meant for a GPU, and torch {version} cannot use {has}: {error}. "
