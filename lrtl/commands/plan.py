@@ -20,7 +20,6 @@ from lrtl.commands.jobs import SNAKEMAKE, environment
 from lrtl.machine.cores import usable_cores
 from lrtl.machine.timings import processor
 from lrtl.workflow.jobs import PLAN_FILE, Command, Job
-from lrtl.workflow.local_gpus import find_gpus
 from lrtl.workflow.planning.duration import describe_duration, describe_unknown_cards
 from lrtl.workflow.planning.estimates import (
     describe_total,
@@ -29,6 +28,7 @@ from lrtl.workflow.planning.estimates import (
     sum_by_rule,
     tabulate,
 )
+from lrtl.workflow.planning.gpus import find_gpus
 from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.lengths import describe_guesses
 from lrtl.workflow.planning.preflight import HEADING

@@ -14,6 +14,7 @@ import torch
 from lrtl.machine import claims, gpu, idle
 from lrtl.workflow import local_gpus
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.planning import gpus
 
 VISIBLE = "CUDA_VISIBLE_DEVICES"
 # GB and speed. CUDA puts the fastest card first, which is not always the largest.
@@ -120,9 +121,9 @@ def start_call(need_gb, monkeypatch):
         dag=SimpleNamespace(needrun_jobs=lambda: [job]),
     )
     job = Job("flow", {}, {"gpu": 1}, Command("flow", {}))
-    traced = SimpleNamespace(gpu_memory_gb=need_gb - local_gpus.CUDA_CONTEXT_GB)
-    monkeypatch.setattr(local_gpus, "estimate_job", lambda _: traced)
-    local_gpus.find_gpus.cache_clear()
+    traced = SimpleNamespace(gpu_memory_gb=need_gb - gpus.CUDA_CONTEXT_GB)
+    monkeypatch.setattr(gpus, "estimate_job", lambda _: traced)
+    gpus.find_gpus.cache_clear()
     local_gpus.share_gpus(workflow, on_gpu=True)
     local_gpus.grant_cards(workflow, [job])
     return resources["gpu"].value, "".join(local_gpus.describe_use(resources["gpu"].value))
@@ -156,7 +157,7 @@ def start_jobs(count, devices, monkeypatch):
 def test_no_job_gets_an_excluded_or_full_card_and_no_suitable_idle_card_stays_unused(
     monkeypatch, tmp_path, request
 ):
-    request.addfinalizer(local_gpus.find_gpus.cache_clear)
+    request.addfinalizer(gpus.find_gpus.cache_clear)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     monkeypatch.setattr(idle.psutil, "Process", process)
     seen = Counter()
@@ -181,11 +182,11 @@ def test_no_job_gets_an_excluded_or_full_card_and_no_suitable_idle_card_stays_un
             assert variables[VISIBLE] or not one.has(STRANGER), seed
         whole = [one for one in usable if one in cards and one.free_gb >= need]
         free = [one for one in whole if not one.has(STRANGER) and not one.has(HIDDEN)]
-        is_right = {one.uuid for one in local_gpus.find_gpus().visible.likely} == {
+        is_right = {one.uuid for one in gpus.find_gpus().visible.likely} == {
             one.uuid for one in usable
         }
         if not is_right:
-            assert local_gpus.GUESSED in (line or local_gpus.find_gpus().assumed), seed
+            assert gpus.GUESSED in (line or gpus.find_gpus().assumed), seed
         elif free and all(one in cards for one in shown):
             assert sorted(one.uuid for one in taken) == sorted(one.uuid for one in free), seed
             seen["several"] += len(taken) > 1

@@ -8,8 +8,8 @@ import pandas as pd
 
 from lrtl.machine.cards import Card
 from lrtl.workflow.jobs import Job
-from lrtl.workflow.local_gpus import Gpus
 from lrtl.workflow.planning.costs import map_estimates
+from lrtl.workflow.planning.gpus import Gpus
 from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.rates import models_for, on_cards, on_models, rates_of
 

@@ -16,9 +16,9 @@ from lrtl.machine.timings import Timing, processor, read_timings
 from lrtl.settings.joint import EACH
 from lrtl.settings.subcommands import STEPS
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.local_gpus import find_gpus
 from lrtl.workflow.planning.costs import amount, estimate_job, map_estimates
 from lrtl.workflow.planning.duration import MEASURED
+from lrtl.workflow.planning.gpus import find_gpus
 from lrtl.workflow.planning.lengths import footage_of, with_lengths
 from lrtl.workflow.planning.rates import on_cards, rates_of
 from lrtl.workflow.slurm.requests import model_of

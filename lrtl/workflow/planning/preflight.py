@@ -25,9 +25,9 @@ from lrtl.settings.layers import FROM_CHECKOUT, ROOT
 from lrtl.settings.subcommands import step_of
 from lrtl.workflow.inputs.large_frames import missing_large_frames
 from lrtl.workflow.jobs import Job
-from lrtl.workflow.local_gpus import CUDA_CONTEXT_GB, Gpus, find_gpus
 from lrtl.workflow.planning.cheaper import advise
 from lrtl.workflow.planning.costs import Estimate, estimate_job, hours_without_gpu, map_estimates
+from lrtl.workflow.planning.gpus import CUDA_CONTEXT_GB, Gpus, find_gpus
 from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.sources import missing_files, missing_packages
 
