@@ -23,6 +23,7 @@ from lrtl.files.digests import hash_values
 from lrtl.files.whole import sha256_of
 from lrtl.motion.formats import AGAIN, TrackFile, flo_size, read_flo, read_track_file
 from lrtl.motion.parts import Part
+from lrtl.motion.placeholders import REMEDY, check_positions
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.windows import tracked_window
 from lrtl.settings.stages import FlowConfig, TracksConfig
@@ -84,7 +85,8 @@ def import_tracks(
         Warnings about the names of the files.
 
     Raises:
-        ValueError: a file is missing, damaged or too large, or does not fit the sequence or radius.
+        ValueError: a file is missing, damaged or too large, does not fit the sequence or radius,
+            or has placeholders for occluded points.
     """
     if root is None:
         raise ValueError(NO_FOLDER)
@@ -115,13 +117,15 @@ def import_tracks(
         window, query_index = tracked_window(frame, config, count)
         rows = torch.from_numpy(window - frame + stored.query_index)
         positions = stored.tracks[rows].flatten(1, 2).mT.float()
+        visibility = stored.visibility[rows].flatten(1) > 0.5
+        check_positions(positions.numpy(), visibility.numpy(), stored.size, f"{files[frame]} has")
         kept = positions.isfinite().flatten(0, 1).all(0)
         if (dropped := int((~kept).sum())) > MAX_LOST_FRACTION * len(kept):
             found = f"positions that are not finite in {dropped} of {len(kept)} tracks"
-            raise ValueError(f"{files[frame]} has {found}; give occluded points a position too")
+            raise ValueError(f"{files[frame]} has {found}; {REMEDY}")
         lost += [files[frame]] * dropped
-        visibility = stored.visibility[rows].flatten(1)[:, kept] > 0.5
-        store.write(frame, positions[..., kept].numpy(), visibility.numpy(), window, query_index)
+        positions, visibility = positions[..., kept], visibility[:, kept]
+        store.write(frame, positions.numpy(), visibility.numpy(), window, query_index)
     if lost:
         tracks = f"{len(lost)} track{'s' * (len(lost) > 1)} with a position that is not finite"
         logger.warning(f"Left out {tracks}, first in {lost[0]}")

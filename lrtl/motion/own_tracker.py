@@ -5,6 +5,7 @@ from pathlib import Path
 import numpy as np
 
 from lrtl.datasets.layout import Sequence
+from lrtl.motion.placeholders import REMEDY, check_positions
 from lrtl.motion.windows import Tracker
 from lrtl.settings.custom import load_custom, read_options, unpinned
 from lrtl.settings.stages import TracksConfig
@@ -32,7 +33,7 @@ class OwnTracker:
         """Track points; see `Tracker.track`.
 
         Raises:
-            ValueError: the result has another shape, type or order of axes.
+            ValueError: the result has another shape, type or order of axes, or a placeholder.
         """
         positions, visible = map(np.asarray, self.tracker.track(points.copy(), frame, first, last))
         shape, said = (last - first + 1, *points.shape), f"{self.name}: track returned"
@@ -41,10 +42,14 @@ class OwnTracker:
             raise ValueError(f"{said} {positions.shape} and {visible.shape}; {remedy}")
         if not np.isin(visible, (0, 1)).all():
             raise ValueError(f"{said} scores as visibility; return booleans, such as scores > 0.5")
+        visible = visible.astype(bool)
+        check_positions(positions, visible, self.size, said)
+        if not np.isfinite(positions).all():
+            raise ValueError(f"{said} positions that are not finite; {REMEDY}")
         miss = np.median(np.linalg.norm(positions[frame - first] - points, axis=0))
         if not miss <= max(MAX_MISS * max(self.size), 1):
             raise ValueError(
                 f"{said} tracks that miss their queries by {miss:.0f} px in frame {frame}; return "
                 f"(x, y) in pixels of a frame of {self.size[1]} x {self.size[0]}"
             )
-        return positions, visible.astype(bool)
+        return positions, visible

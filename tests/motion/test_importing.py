@@ -122,6 +122,15 @@ def test_a_bad_file_is_refused_by_name(comet, root, name, damage, tmp_path, monk
     assert not {"out.zarr", "was-run"} & {*os.listdir()}
 
 
+@pytest.mark.parametrize("placeholder", [0, -1, np.nan])
+def test_placeholders_of_occluded_points_are_refused(comet, root, placeholder, tmp_path):
+    stored = torch.load(root / PT, weights_only=False)
+    stored["vis"][-1, :3], stored["tracks"][-1, :3] = False, placeholder
+    torch.save(stored, root / PT)
+    with pytest.raises(ValueError, match=rf"{PT}.* occluded points"):
+        track_sequence(comet.folder, tmp_path / "out.zarr", TRACKS, folder=root)
+
+
 def test_a_sequence_has_only_its_own_track_files(tmp_path):
     (tmp_path / "Tracks").mkdir()
     for name in ("dog-00000", "dog-00000_aux", "dog-agility-00000"):
