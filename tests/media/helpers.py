@@ -63,3 +63,27 @@ def circling(seconds):
     place = (64 + 48j + 30 * np.exp(2j * seconds)) * 16
     frame, centre = np.full((96, 128, 3), 190, np.uint8), (round(place.real), round(place.imag))
     return cv2.circle(frame, centre, 16 * 8, (35, 35, 35), -1, cv2.LINE_AA, 4)
+
+
+def warm(low, span, count=6):
+    """Draw noise on which a warm animal appears late, and a hot pixel."""
+    frames = low + np.random.default_rng(0).integers(0, span // 8, (count, 100, 130))
+    frames[count // 2 :, 20:40, 30:60] += span * 7 // 8
+    frames[:, 0, 0] = low + span + 20
+    return frames.astype(np.uint16)
+
+
+def record_deep(path, frames, pixels, codec="ffv1", **options):
+    """Write values as the first plane, or as all three of RGB. Chroma is neutral."""
+    with av.open(path, "w") as file:
+        stream = file.add_stream(codec, 25, options, width=130, height=100, pix_fmt=pixels)
+        for values in frames:
+            frame = av.VideoFrame(130, 100, pixels)
+            neutral = 2 ** (frame.format.components[0].bits - 1)
+            for n, plane in enumerate(frame.planes):
+                rows = np.frombuffer(plane, ">u2" if "be" in pixels else "<u2")
+                is_luma = n == 0 or frame.format.is_rgb
+                rows.reshape(plane.height, -1)[:, : plane.width] = values if is_luma else neutral
+            file.mux(stream.encode(frame))
+        file.mux(stream.encode())
+    return path

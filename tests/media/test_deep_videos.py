@@ -8,31 +8,7 @@ import pytest
 from lrtl.media import deep_videos
 from lrtl.media.decoding import decode, read_frames
 from lrtl.media.deep_videos import is_stretched, levels_of, may_be_stretched
-from tests.media.helpers import FRAMES, write
-
-
-def warm(low, span, count=6):
-    """Draw noise on which a warm animal appears late, and a hot pixel."""
-    frames = low + np.random.default_rng(0).integers(0, span // 8, (count, 100, 130))
-    frames[count // 2 :, 20:40, 30:60] += span * 7 // 8
-    frames[:, 0, 0] = low + span + 20
-    return frames.astype(np.uint16)
-
-
-def record(path, frames, pixels, codec="ffv1", **options):
-    """Write values as the first plane, or as all three of RGB. Chroma is neutral."""
-    with av.open(path, "w") as file:
-        stream = file.add_stream(codec, 25, options, width=130, height=100, pix_fmt=pixels)
-        for values in frames:
-            frame = av.VideoFrame(130, 100, pixels)
-            neutral = 2 ** (frame.format.components[0].bits - 1)
-            for n, plane in enumerate(frame.planes):
-                rows = np.frombuffer(plane, ">u2" if "be" in pixels else "<u2")
-                is_luma = n == 0 or frame.format.is_rgb
-                rows.reshape(plane.height, -1)[:, : plane.width] = values if is_luma else neutral
-            file.mux(stream.encode(frame))
-        file.mux(stream.encode())
-    return path
+from tests.media.helpers import FRAMES, record_deep, warm, write
 
 
 def as_png(folder, frames):
@@ -62,7 +38,7 @@ def test_a_deep_video_gives_the_pictures_of_its_frames(
 ):
     frames = warm(low, span)
     expected = as_png(tmp_path, frames)
-    video = record(tmp_path / ("a.mov" if codec == "png" else "a.mkv"), frames, pixels, codec)
+    video = record_deep(tmp_path / ("a.mov" if codec == "png" else "a.mkv"), frames, pixels, codec)
     assert np.abs(np.stack([*decode(video)]) - expected).max() <= tolerance
     assert np.ptp(expected[-1]) > 200
     early = next(read_frames(video, 1, 2))  # a part has the range of the whole
@@ -89,5 +65,5 @@ def test_an_image_or_a_folder_is_no_stretched_video(tmp_path):
 def test_of_a_long_video_spaced_frames_give_the_range(tmp_path, monkeypatch, keys):
     monkeypatch.setattr(deep_videos, "MAX_MEASURED_VALUES", 1)
     monkeypatch.setattr(deep_videos, "MIN_MEASURED_FRAMES", 4)
-    video = record(tmp_path / "a.mkv", warm(7400, 250, 16), "gray16le", g=keys)
+    video = record_deep(tmp_path / "a.mkv", warm(7400, 250, 16), "gray16le", g=keys)
     assert levels_of(video) == pytest.approx((7400, 7648), abs=2)

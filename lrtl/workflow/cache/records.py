@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from lrtl.datasets.folder_rules import READER
+from lrtl.datasets.folder_rules import READER, decoding_of
 from lrtl.datasets.registry import DATASETS
 from lrtl.files.code import Code
 from lrtl.files.digests import hash_values
@@ -93,8 +93,10 @@ def settings_of(job: Job) -> Settings:
     An output that describes itself does not depend on paths, so it stays current when it is moved.
     """
     command = job.command
+    is_folder = command.step.output == "sequence" and command.value("dataset") not in DATASETS
+    decoding = decoding_of(command.flags.get("archive" if is_folder else "recording", []))
     if not command.step.describes_itself:
-        return {name: " ".join(words) for name, words in command.meaning().items()}
+        return {name: " ".join(words) for name, words in command.meaning().items()} | decoding
     inputs, ignored = set(job.inputs), {"out", *ignored_flags(command)}
     flags = {
         name: sorted(canonical(values)) if _is_unordered(command.verb, name) else values
@@ -104,8 +106,7 @@ def settings_of(job: Job) -> Settings:
     if masks := command.flags.get("corrections"):  # their digests do not tell their frames
         flags["corrections"] = [f"{Path(mask).parent.name}/{Path(mask).stem}" for mask in masks]
     meaning = Command(command.verb, flags).meaning()
-    is_folder = command.step.output == "sequence" and command.value("dataset") not in DATASETS
-    settings = {name: " ".join(words) for name, words in meaning.items()}
+    settings = {name: " ".join(words) for name, words in meaning.items()} | decoding
     return settings | READER if is_folder else settings
 
 
