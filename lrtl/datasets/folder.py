@@ -40,6 +40,8 @@ from lrtl.datasets.listing import (
     masks_in,
     subfolders,
 )
+from lrtl.datasets.mask_timing import check_timing
+from lrtl.datasets.recording import Recording
 from lrtl.files.images import encode_jpeg, read_mask
 from lrtl.files.whole import sha256_of
 from lrtl.media.pictures import is_plain, pages_of, read_pictures
@@ -270,6 +272,7 @@ def prepare_folder(
     images, masks = frames_in(frames), masks_in(annotations)
     size = _size(images)
     truth = Annotations(masks, images, size)
+    check_timing(truth, [image.stem for image in images], Recording(frames).intact)
     source = source_of(images, masks, truth.warnings)
     jpegs = _jpegs(images, size)
     write_sequence(out, dataset, sequence, jpegs, truth.read(), source, skip_repeats=skip_repeats)

@@ -93,7 +93,7 @@ def check_masks(masks: list[Path], images: list[Path]) -> None:
                 f"white, and save it as {path.with_suffix('.png')}"
             )
         if path.stem not in stems:
-            raise LayoutError(_without_frame(path, images))
+            raise LayoutError(_without_frame(path, masks, images))
     _check_distinct(masks, "remove one")
 
 
@@ -124,8 +124,9 @@ def _pattern(path: Path) -> str:
     return DIGITS.sub("0", path.stem).lower()
 
 
-def _numbers(path: Path) -> tuple[int, ...]:
-    return tuple(map(int, DIGITS.findall(path.stem)))
+def numbers_in(stem: str) -> tuple[int, ...]:
+    """List the numbers in a name."""
+    return tuple(map(int, DIGITS.findall(stem)))
 
 
 def _check_patterns(images: list[Path]) -> list[str]:
@@ -133,9 +134,9 @@ def _check_patterns(images: list[Path]) -> list[str]:
     examples = [*{_pattern(path): path for path in reversed(images)}.values()]
     if len(examples) == 1:
         return []
-    frames = {_numbers(path): path for path in images if not MASK_WORD.search(path.stem)}
+    frames = {numbers_in(path.stem): path for path in images if not MASK_WORD.search(path.stem)}
     for path in images:
-        if MASK_WORD.search(path.stem) and (frame := frames.get(_numbers(path))):
+        if MASK_WORD.search(path.stem) and (frame := frames.get(numbers_in(path.stem))):
             raise LayoutError(
                 f"{path} looks like a mask of the frame {frame.name}; move masks to "
                 f"Annotations/{path.parent.name}/, and name them after their frames"
@@ -147,16 +148,42 @@ def _check_patterns(images: list[Path]) -> list[str]:
     ]
 
 
-def _without_frame(mask: Path, images: list[Path]) -> str:
-    """Explain that an annotation has no frame, and find the frame that it may be meant for."""
-    meant = [path for path in images if _numbers(mask) and _numbers(path) == _numbers(mask)]
-    meant = meant or [path for path in images if mask.stem.startswith(f"{path.stem}.")]
-    if len(meant) == 1 and not (name := mask.with_stem(meant[0].stem)).exists():
-        return f"{mask} is not named after its frame {meant[0]}; rename it to {name}"
+def _without_frame(mask: Path, masks: list[Path], images: list[Path]) -> str:
+    """Explain that an annotation has no frame, and find the frame that it may be meant for.
+
+    The whole series is judged, since a remedy for one file could leave all others shifted.
+    """
+    if alike := [path for path in images if mask.stem.startswith(f"{path.stem}.")]:
+        return _misnamed(mask, alike[0])
+    span = f"{mask} has no frame among {images[0]} to {images[-1].name}"
+    unclear = f"{span}; check which frame each mask shows, and give it the name of that frame"
+    frames = {numbers_in(path.stem)[-1:]: path for path in images}
+    own = {numbers_in(path.stem)[-1:]: path for path in masks}
+    if () in frames or () in own or len(frames) < len(images):
+        meant = [path for path in images if numbers_in(path.stem) == numbers_in(mask.stem) != ()]
+        return _misnamed(mask, meant[0]) if len(meant) == 1 else unclear
+    (first,), (start,) = min(own), min(frames)
+    shifts = [start - first] * (len(own) == len(frames)) + [-1, 1]
+    fitting = [n for n in shifts if all((number + n,) in frames for (number,) in own)]
+    if own.keys() <= frames.keys():
+        advice = _misnamed(mask, frames[numbers_in(mask.stem)[-1:]])
+        if {0: -1, 1: 1}.get(start) in fitting:
+            other = f"the masks count from {1 - start}, shift all their numbers by one"
+            return f"{advice}. The frames count from {start}; if {other}"
+        return advice
+    if not fitting:
+        return unclear
+    example = f"{own[first,].name} to {frames[first + fitting[0],].stem}{own[first,].suffix}"
     return (
-        f"{mask} has no frame among {images[0]} to {images[-1].name}; give each frame at most one "
-        "mask of the same name, and remove the others"
+        f"{span}, so the masks seem to count from {start - fitting[0]} and the frames from "
+        f"{start}. If so, rename every mask, such as {example}"
     )
+
+
+def _misnamed(mask: Path, frame: Path) -> str:
+    if (name := mask.with_stem(frame.stem)).exists():
+        return f"{mask} and {name} are named after the same frame; keep the one that shows it"
+    return f"{mask} is not named after its frame {frame}; rename it to {name}"
 
 
 def _left_out(

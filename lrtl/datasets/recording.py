@@ -16,6 +16,7 @@ from lrtl.datasets.corrections import NEIGHBOURS
 from lrtl.datasets.folder_rules import ANNOTATIONS, CORRECTIONS, READER
 from lrtl.datasets.layout import write_sequence
 from lrtl.datasets.listing import and_more, check_masks, frames_in, masks_in
+from lrtl.datasets.mask_timing import check_timing
 from lrtl.files.digests import remembered, stamp_of
 from lrtl.files.images import encode_jpeg
 from lrtl.files.sources import recorded_sha256
@@ -199,14 +200,16 @@ def prepare_video(
         raise ValueError(f"{video} has fewer than two readable frames. {remedy} from the folder")
     names, masks = [*map(recording.name_of, numbers)], masks_in(annotations)
     damaged = {*map(recording.name_of, range(video_length(video)))} - {*names}
+    every = sorted({*names, *damaged}, key=int)
+    check_masks(masks, [Path(f"{video}:", name) for name in every])
     lost, masks = (
         [m for m in masks if m.stem in damaged],
         [m for m in masks if m.stem not in damaged],
     )
     frames = [Path(f"{video}:", name) for name in names]
-    check_masks(masks, frames)
     height, width, _ = next(read_frames(video, skip_damaged=True)).picture.shape
     truth = Annotations(masks, frames, (height, width))
+    check_timing(truth, [*map(recording.name_of, range(numbers[-1] + 1))], recording.intact)
     if lost:
         named = and_more([Path(sequence, mask.name) for mask in lost])
         truth.warnings.append(f"Not scored: {named}, because {video.name} is damaged there")

@@ -4,21 +4,22 @@ import hashlib
 import logging
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from itertools import chain
 from pathlib import Path
 
 from lrtl.datasets.folder import Folder
 from lrtl.datasets.folder_rules import ANNOTATIONS, CORRECTIONS, FRAMES, LayoutError
 from lrtl.datasets.listing import (
+    FRAME_SUFFIXES,
     and_more,
     check_masks,
     entries,
-    frames_in,
     is_video,
-    masks_in,
-    subfolders,
 )
+from lrtl.datasets.video_masks import VideoMasks, sequence_name
+from lrtl.files.images import natural
 from lrtl.files.outputs import outputs_in
 from lrtl.media.paths import folded, safe_name
 
@@ -32,23 +33,32 @@ logger = logging.getLogger(__name__)
 
 def open_folder(root: Path) -> Folder:
     """List a user's dataset: its folders of frames if it has `JPEGImages`, or else its videos."""
-    try:
-        has_videos = any(videos_in(root))
-    except OSError:  # `Folder` reports it
-        has_videos = False
+    has_videos = any(_videos_among(files, root) for _, files in walk(root, {}))
     return VideoFolder(root) if has_videos else Folder(root)
 
 
-def videos_in(folder: Path, above: frozenset[Path] = frozenset()) -> Iterator[Path]:
-    """Yield the videos at any depth below a folder."""
+def walk(
+    folder: Path, errors: dict[Path, OSError], above: frozenset[Path] = frozenset()
+) -> Iterator[tuple[Path, list[Path]]]:
+    """Yield a folder and those below it with their files, and note the unreadable ones."""
     if folder.resolve() in above or any(any(folder.glob(mark)) for mark in NOT_SEARCHED):
         return
-    outputs = outputs_in(folder)
-    for path in (path for path in entries(folder) if path not in outputs):
-        if is_video(path):
-            yield path
-        elif path.is_dir() and path.name not in (ANNOTATIONS, CORRECTIONS):
-            yield from videos_in(path, above | {folder.resolve()})
+    try:
+        # Annotations may be corrected copies of outputs.
+        outputs = () if folder.name == ANNOTATIONS else outputs_in(folder)
+        paths = [path for path in entries(folder) if path not in outputs]
+    except OSError as error:
+        errors[folder] = error
+        return
+    yield folder, [path for path in paths if not path.is_dir()]
+    for path in paths:
+        if path.is_dir() and path.name != CORRECTIONS:
+            yield from walk(path, errors, above | {folder.resolve()})
+
+
+def _videos_among(files: Iterable[Path], root: Path) -> list[Path]:
+    videos = filter(is_video, files)
+    return [video for video in videos if ANNOTATIONS not in video.relative_to(root).parts]
 
 
 def _as_input(path: Path) -> str:
@@ -70,7 +80,10 @@ class VideoFolder(Folder):
     def archive_of(self, sequence: str) -> list[str]:
         """Name a sequence's video, and the folder of its annotations if it has any."""
         self.check(whole=False)
-        annotations = [self.annotations / sequence] * (sequence in self.SCORED)
+        for problem, meant in self.masks.problems.items():
+            if sequence in meant:
+                raise LayoutError(problem)
+        annotations = [self.masks.folders[sequence]] if sequence in self.SCORED else []
         return [*map(_as_input, (self.videos[sequence], *annotations))]
 
     def recording(self, sequence: str) -> Path:
@@ -91,20 +104,29 @@ class VideoFolder(Folder):
         self.frames, self._misnamed = self.root, []
         self.videos: dict[str, Path] = {}
         taken: dict[str, Path] = {}
-        for video in videos_in(self.root):
-            name = safe_name("_".join(video.relative_to(self.root).with_suffix("").parts))
-            name = f"_{name[1:]}" if name.startswith("-") else name
+        errors: dict[Path, OSError] = {}
+        files = dict(walk(self.root, errors))
+        videos = _videos_among(chain(*files.values()), self.root)
+        for video in sorted(videos, key=lambda video: [*map(natural, video.parts)]):
+            name = sequence_name(video.relative_to(self.root).with_suffix("").parts)
             if (other := taken.setdefault(folded(name), video)) == video:
                 self.videos[name] = video
             else:
                 self._misnamed.append(f"{other} and {video} would both be {name}; rename one")
+        self.masks = VideoMasks(self.root, self.videos, files)
         self.SEQUENCES = tuple(self.videos)
-        self.SCORED = tuple(name for name in self.videos if masks_in(self.annotations / name))
-        for path in entries(self.annotations):
-            if path.name not in self.videos and (masks_in(path) or path.suffix.lower() == ".png"):
-                self._misnamed.append(
-                    f"{path} belongs to no video; put masks in {self.annotations}/SEQUENCE/, where "
-                    f"SEQUENCE is one of {', '.join(self.videos)}"
-                )
-        others = [p for p in subfolders(self.root) if p != self.annotations and frames_in(p)[1:]]
-        self._unread = [f"Left out: the images in {and_more(others)}"] if others else []
+        self.SCORED = tuple(name for name in self.videos if name in self.masks.folders)
+        self._unread = [*self.masks.warnings, *self._images_left_out(files)]
+        for folder, error in errors.items():
+            problem = f"{folder} cannot be read ({error.strerror}); give it read permission"
+            if ANNOTATIONS in folder.relative_to(self.root).parts:
+                self.masks.problems[problem] = {*self.videos} - {*self.SCORED}
+            else:
+                self._unread.append(f"Left out: {problem}")
+        self._misnamed += self.masks.problems
+
+    def _images_left_out(self, files: dict[Path, list[Path]]) -> list[str]:
+        beside = [path for path in files if path.parent == self.root and path != self.annotations]
+        counts = {p: sum(one.suffix.lower() in FRAME_SUFFIXES for one in files[p]) for p in beside}
+        others = [path for path in beside if counts[path] > 1]
+        return [f"Left out: the images in {and_more(others)}"] if others else []

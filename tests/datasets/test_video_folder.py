@@ -4,14 +4,16 @@ import numpy as np
 import pytest
 import yaml
 
-from lrtl.datasets.folder_rules import annotation_warnings
+from lrtl.datasets.folder_rules import annotation_warnings, decoding_of
 from lrtl.datasets.layout import Sequence
+from lrtl.datasets.listing import entries
 from lrtl.datasets.registry import prepare
 from lrtl.datasets.video_folder import open_folder
 from lrtl.files.images import write_mask
 from lrtl.media.decoding import decode
 from tests.conftest import snakemake
 from tests.datasets.videos import scene, write_video
+from tests.media.helpers import record_deep, warm
 
 
 def video(path, count=4):
@@ -115,3 +117,79 @@ def test_the_workflow_names_a_damaged_video_before_training_and_goes_on_without_
         video(root / "a.mp4", count)
         assert not snakemake(checkout, target, config=()).returncode
         assert len([*(checkout / target).glob("*.png")]) == count
+
+
+def mask(path):
+    write_mask(path, np.pad(np.ones((20, 30), np.uint8), [(20, 20), (30, 38)]))
+
+
+@pytest.mark.parametrize(
+    "place",
+    [
+        "Annotations/cam_1_dog",
+        "Annotations/480p/cam_1_dog",
+        "Annotations/cam 1/dog",
+        "Annotations/1080p/cam 1/Dog",
+        "Annotations/cam 1/dog.mp4",
+        "cam 1/Annotations/dog",
+        "cam 1/Annotations/480p/dog",
+    ],
+)
+def test_masks_reach_a_video_in_a_subfolder(root, place, caplog):
+    video(root / "cam 1/dog.mp4")
+    mask(root / place / "00000.png")
+    open_folder(root).check()
+    assert open_folder(root).SCORED == ("cam_1_dog",) and not caplog.text
+    assert prepared(root, "cam_1_dog").annotated == ("00000",)
+
+
+def test_of_several_levels_480p_is_read(root):
+    for level in ("1080p", "480p"):
+        mask(root / "Annotations" / level / "a/00000.png")
+    assert open_folder(root).archive_of("a")[1] == str(root / "Annotations/480p/a")
+
+
+@pytest.mark.parametrize(
+    "places",
+    [
+        ["Annotations/train/a"],
+        ["Annotations/a/mouse"],
+        ["annotation/a"],
+        ["Annotations"],
+        ["Annotations/480p/other"],
+        ["Annotations/720p/a", "Annotations/1080p/a"],
+    ],
+)
+def test_masks_that_reach_no_video_stop_its_sequence(root, places):
+    for place in places:
+        mask(root / place / "00000.png")
+    with pytest.raises(ValueError, match=places[0]):
+        open_folder(root).archive_of("a")
+
+
+@pytest.mark.parametrize("added", ["Masks/a/00000.png", "Annotations/a/all.json"])
+def test_other_files_that_may_be_annotations_are_named(root, added, caplog):
+    (root / added).parent.mkdir(parents=True)
+    (root / added).touch()
+    open_folder(root).check()
+    assert added.removesuffix("/00000.png") in caplog.text
+
+
+def test_an_unreadable_subfolder_hides_only_its_own_videos(root, monkeypatch, caplog):
+    def refusing(folder):
+        if folder.name == "private":
+            raise PermissionError(13, "Permission denied")
+        return entries(folder)
+
+    video(root / "private/b.mp4")
+    monkeypatch.setattr("lrtl.datasets.video_folder.entries", refusing)
+    (folder := open_folder(root)).check()
+    assert folder.SEQUENCES == ("a",) and "private" in caplog.text
+    (root / "Annotations/private").mkdir(parents=True)
+    with pytest.raises(ValueError, match="Annotations/private"):
+        open_folder(root).archive_of("a")
+
+
+def test_only_a_video_with_its_own_range_outdates_earlier_outputs(root):
+    thermal = record_deep(root / "thermal.mkv", warm(7400, 250), "gray16le")
+    assert decoding_of([str(thermal)]) and not decoding_of([str(root / "a.mp4"), str(root)])
