@@ -13,8 +13,6 @@ LENGTH = 69  # frames that are assumed for a sequence of unknown length
 # The version of the rules by which files are read. It is a setting of each job of `prepare`, so a
 # new version makes the workflow compare prepared sequences with their source.
 READER = {"reader": "3"}
-# A setting of the jobs that read a video of more than 8 bits. Their outputs up to 0.14.0 lack it.
-OWN_LEVELS = {"levels": "the video's own"}
 # A wildcard or a path variable. Snakemake has no escape for either.
 SNAKEMAKE_PATTERN = re.compile(r"\{\s*\w+\s*(?:,[^{}]*)?\}|<[a-z][a-z0-9_]*>")
 
@@ -26,15 +24,6 @@ class LayoutError(ValueError):
 def counts(index: int, stem: str, last: int) -> dict[str, bool]:
     """Count every annotated frame, since sparse annotations may have only the first."""
     return {"benchmark": True, "released": True}
-
-
-def decoding_of(sources: Iterable[str]) -> dict[str, str]:
-    """Give the settings that tell how the videos among a job's sources are decoded."""
-    if not (files := [*filter(Path.is_file, map(Path, sources))]):
-        return {}
-    from lrtl.datasets.recording import has_own_levels  # other datasets need no decoder
-
-    return OWN_LEVELS if any(map(has_own_levels, files)) else {}
 
 
 def annotation_warnings(prepared: Path) -> list[str]:

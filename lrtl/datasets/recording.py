@@ -21,7 +21,6 @@ from lrtl.files.digests import remembered, stamp_of
 from lrtl.files.images import encode_jpeg
 from lrtl.files.sources import recorded_sha256
 from lrtl.media.decoding import Frame, aspect_of, frame_rate, name_frames, read_frames
-from lrtl.media.deep_videos import may_be_stretched
 from lrtl.media.index import index_of
 from lrtl.media.pictures import read_pictures
 from lrtl.media.streams import UNDECODABLE, decoder_of, open_video, read_packets, shown_stream
@@ -131,12 +130,6 @@ def is_brief(path: Path, most: int) -> bool:
             return len(frames_in(path)) <= most
         return True
     return _ask_once(f"at most {most} frames", path, partial(_is_brief_video, most=most))
-
-
-@cache
-def has_own_levels(video: Path) -> bool:
-    """Tell by its first frame whether a video may be scaled by its own range."""
-    return _ask_once("own levels", video, may_be_stretched)
 
 
 def _ask_once(question: str, video: Path, answer: Callable[[Path], bool]) -> bool:

@@ -4,7 +4,8 @@ import numpy as np
 import pytest
 import yaml
 
-from lrtl.datasets.folder_rules import annotation_warnings, decoding_of
+from lrtl.datasets.decoding import decoding_of
+from lrtl.datasets.folder_rules import annotation_warnings
 from lrtl.datasets.layout import Sequence
 from lrtl.datasets.listing import entries
 from lrtl.datasets.registry import prepare

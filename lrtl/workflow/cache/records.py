@@ -10,7 +10,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from lrtl.datasets.folder_rules import READER, decoding_of
+from lrtl.datasets.decoding import decoding_of
+from lrtl.datasets.folder_rules import READER
 from lrtl.datasets.registry import DATASETS
 from lrtl.files.code import Code
 from lrtl.files.digests import hash_values
