@@ -48,9 +48,11 @@ def free_gpu() -> int:
     Raises:
         ValueError: no card has room, and this is not such a job.
     """
+    if not torch.cuda.device_count():  # the first kernel will report why
+        return 0
     try:
         offer = find_offer()
-    except RuntimeError:  # CUDA does not start; the first kernel will report why
+    except RuntimeError:  # CUDA does not start, which the first kernel reports too
         return 0
     index = _claim(offer.cards)
     if index is None and NEED not in os.environ:

@@ -66,6 +66,13 @@ def test_a_job_of_a_call_waits_for_its_memory(machine, monkeypatch, caplog):
     assert "7.5 GB" in message
 
 
+def test_a_job_does_not_wait_on_a_machine_without_cards(machine, monkeypatch):
+    monkeypatch.setenv(NEED, "7.5")
+    monkeypatch.setattr(claims, "time", None)
+    machine()
+    assert claim() == 0
+
+
 def test_a_folder_that_takes_no_lock_leaves_a_suitable_gpu(machine, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", os.devnull)
     machine(1, 16)
