@@ -53,9 +53,11 @@ from lrtl.clips.shot_data.staging import commit, holding, stage_move, stage_remo
 from lrtl.compat import outputs as earlier_releases
 from lrtl.compat.outputs import PREDICTED
 from lrtl.datasets.clips import Shot
+from lrtl.datasets.decoding import OWN_LEVELS
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import SUMS, check_record, remove_recorded, sha256_of, sha256_of_folder
 from lrtl.files.yaml_files import load_yaml
+from lrtl.media.deep_videos import is_stretched
 from lrtl.media.paths import check_length, folded
 from lrtl.objects.labels import OBJECTS_FILE
 
@@ -95,6 +97,8 @@ def records_for(shots: Iterable[Shot], options: Options) -> dict[Shot, Record]:
         own = _input_settings(shot.to_json())
         if fps := options.timing.rate_of(Path(shot.clip)):
             own["fps"] = fps
+        if is_stretched(Path(shot.clip)):
+            own |= OWN_LEVELS
         records[shot] = Record(own | settings, [*own, *options.chosen])
     return records
 

@@ -16,6 +16,7 @@ REASONS = {  # for settings whose values are hashes
     "content": "the input file has changed",
     "training clips": "its quality, which trained a network, is gone",
     "ignore": "the region of --ignore differs",
+    "levels": "an earlier release read its values of more than 8 bits with too little contrast",
     "no_cuts": "--no-cuts differs",
     "run": "the network or --adapt differs",
 }

@@ -25,7 +25,7 @@ from lrtl.media.numbering import Numbering
 from tests.clips.export.outputs import frames, picture
 from tests.clips.fakes import square_result
 from tests.clips.helpers import OUT, segment, warnings
-from tests.media.helpers import circling
+from tests.media.helpers import circling, record_deep, warm
 
 
 def in_bursts(sizes, rate, stamped):
@@ -198,3 +198,14 @@ def test_gaps_that_an_earlier_release_missed_are_restored(linked, caplog, monkey
     assert exported_times() == [0, 0.1, 0.2, 0.3, 0.4]
     segment(clip, fps=10, no_cuts=True)
     assert exported_times() == [0, 0.1, 0.2, 1, 1.1] and "wrong times" in warnings(caplog)
+
+
+@pytest.mark.long
+def test_a_deep_video_that_an_earlier_release_misread_is_segmented_again(linked, monkeypatch):
+    clip = record_deep(Path("a.mkv"), warm(7400, 250), "gray16le")
+    with monkeypatch.context() as patch:  # as 0.14.0 recorded it
+        patch.setattr("lrtl.clips.folder.is_stretched", lambda _: False)
+        segment(clip, no_cuts=True)
+    for _ in range(2):
+        segment(clip, no_cuts=True)
+        assert len(linked) == 2
