@@ -159,7 +159,8 @@ def _read(names: Names, fields: dict[str, _Field]) -> Reading:
     later += [names.columns[n] for n in names.varying if n > (tail.column if tail else columns[-1])]
     has_date = {*"md"} <= {*letters} and ("Y" in letters or len(letters) >= MIN_SURE_FIELDS)
     has_days = len({time // DAY for time in times}) > 1
-    has_point = is_decimal and bool(fractions)
+    is_stopwatch = letters == "MS" and len(columns) == 2  # as in 01_59_040
+    has_point = bool(fractions) and (is_decimal or is_stopwatch)
     is_one_run = len(names.varying) == 1 and "S" in letters and not has_days
     evens_out = len(uneven_steps(sorted(times))) < len(uneven_steps(digits))
     return Reading(

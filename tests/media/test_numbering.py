@@ -148,6 +148,11 @@ def test_names_whose_two_readings_differ_are_refused():
             slots_at(25, names)
 
 
+def test_minutes_and_seconds_with_milliseconds_keep_their_gaps():
+    names = [f"00_{n // 25:02d}_{n % 25 * 40:03d}" for n in (0, 1, 2, 23, 24, 25, 26)]
+    assert slots_at(25, names) == [0, 1, 2, 23, 24, 25, 26]
+
+
 def test_a_time_behind_a_counter_shows_a_pause():
     names = [f"{n}_20260314_1200{second:02d}" for n, second in enumerate([0, 2, 4, 20, 22])]
     assert slots_at(0.5, names) == [0, 1, 2, 10, 11]
