@@ -5,6 +5,7 @@ from itertools import count
 from pathlib import Path
 
 from lrtl.clips.clip_masks import (
+    COLLECTION,
     SUMMARY,
     WORK,
     collection_around,
@@ -12,8 +13,10 @@ from lrtl.clips.clip_masks import (
     read_sources,
 )
 from lrtl.clips.folder import OutputFolder
+from lrtl.clips.records import read_record
 from lrtl.clips.references import locate, reference_to
 from lrtl.clips.renaming import is_at, lost_reference, rename_shots, with_name
+from lrtl.clips.same_footage import is_same_footage
 from lrtl.clips.shot_data.ownership import make_way
 from lrtl.clips.shot_data.staging import (
     finish_staged,
@@ -28,8 +31,8 @@ from lrtl.media.decoding import content_of, is_image
 def follow_renamed_video(out: Path, clip: Path) -> None:
     """Move the results of a collection's renamed video into its new output folder.
 
-    Results of another recording that are in that folder get a folder of their own if they are in
-    the way or have repairs or edits, and are otherwise set aside.
+    Results of another recording that are in that folder get a folder of their own. Those of an
+    earlier copy of the video are set aside, unless they are archived or have repairs or edits.
     The next call finishes an interrupted move.
     """
     if not (root := collection_around(out)) or is_image(clip):
@@ -41,7 +44,8 @@ def follow_renamed_video(out: Path, clip: Path) -> None:
     if content not in _contents_in(out) and (_contents_in(out) or _former_folder(out, content)):
         with holding_collection(root):  # another job may have moved any folder meanwhile
             former = _former_folder(out, content)
-            _vacate(out, clip, is_needed=former is not None)
+            archived = (read_record(root / COLLECTION) or {}).get("archived", ())
+            _vacate(out, clip, must_stay=former is not None or out.name in archived)
             if former:
                 _move_results(former, out)
     finish_staged(out)
@@ -72,12 +76,12 @@ def _former_folder(out: Path, content: str) -> Path | None:
     return next((one for one, path in others.items() if not is_at(paths[path], content)), None)
 
 
-def _vacate(out: Path, clip: Path, is_needed: bool) -> None:
+def _vacate(out: Path, clip: Path, must_stay: bool) -> None:
     """Take the results of another recording out of the folder of a video."""
     if not (sources := _finished(out)):
         return
     results = OutputFolder(out, predicts=True, name=out.name)
-    if not (is_needed or any(_is_changed(results, name) for name in sources)):
+    if not must_stay and all(_is_replaced(results, name, clip) for name in sources):
         for name in sources:
             results.set_aside(name, str(clip), f"{clip} has changed since it was segmented")
         return
@@ -87,11 +91,12 @@ def _vacate(out: Path, clip: Path, is_needed: bool) -> None:
     rename_shots(place, {reference: with_name([*sources], place.name)}, sources)
 
 
-def _is_changed(results: OutputFolder, name: str) -> bool:
-    with suppress(ValueError):  # its timeline is damaged
-        if results.shot(name).repairs:
-            return True
-    return results.edit_of(name) is not None
+def _is_replaced(results: OutputFolder, name: str, clip: Path) -> bool:
+    """Tell whether a clip gives the rows of a shot anew, and no work of the user is lost."""
+    with suppress(ValueError):  # the shot or the clip is damaged
+        data = results.shot(name)
+        return not (data.repairs or results.edit_of(name)) and is_same_footage(data, clip)
+    return False
 
 
 def _move_results(former: Path, out: Path) -> None:

@@ -236,3 +236,28 @@ def test_no_row_and_no_repair_is_lost_when_videos_leave_or_swap_their_names(tmp_
     shutil.copytree(out / "videos/a", out / "videos/stale")
     assert rows_after("a") == {"a": 10, "b": 6, "b-2": 3}
     assert not [*tmp_path.rglob("earlier.results")]
+
+
+@pytest.mark.parametrize(
+    ("frames", "is_archived_first", "expected"),
+    [
+        (slice(0, 4), True, {"a": 8, "a-2": 12}),
+        (slice(10, 14), False, {"a": 8, "a-2": 12}),  # another recording of the same camera
+        (slice(0, 0), False, {"a-2": 12}),  # it cannot be read
+        (slice(0, 9), False, {"a": 18}),  # the recording has grown
+        (slice(0, 4), False, {"a": 8}),  # its end was cut off
+    ],
+)
+def test_only_a_copy_of_a_video_replaces_its_rows(tmp_path, frames, is_archived_first, expected):
+    out, video, footage = tmp_path / "out", tmp_path / "a.mp4", cars(14)[0]
+    write_h264(video, footage[:6])
+    predict(tmp_path, "a", "a.mp4")
+    collect(out, ["a"])
+    if is_archived_first:
+        collect(out, [])
+    video.write_bytes(b"no video")
+    if len(footage[frames]):
+        write_h264(video, footage[frames])
+    predict(tmp_path, "a", "a.mp4")
+    collect(out, ["a"])
+    assert pd.read_csv(out / "objects.csv")["clip"].value_counts().to_dict() == expected
