@@ -6,6 +6,7 @@ from typing import Any
 
 import pandas as pd
 
+from lrtl.evaluate import legends
 from lrtl.evaluate.versions import write_versions
 from lrtl.files.tables import read_csv, write_csv
 
@@ -91,7 +92,8 @@ def write_diagnosis_table(rows: list[Path], out: Path, *, remarks: list[str] | N
         if has_ratio.any() and (names := [*table["sequence"][true.notna() & ~has_ratio]]):
             reason = "a single segment's loss is not above 0"
             notes.append(f"The {loss} loss has no ratio where {reason}: {', '.join(names)}.")
-    write_versions(text, out, [*notes, *_notes(table, out)])
+    legend = legends.of_diagnosis(out, losses_in(table))
+    write_versions(text, out, legend, [*notes, *_notes(table, out)])
 
 
 def _format(cell: str | float, decimals: int) -> str:
@@ -116,4 +118,4 @@ def _notes(table: pd.DataFrame, out: Path) -> Iterator[str]:
         wins = {text: (true < table[f"{loss}_{name}"]).sum() for name, text in RIVALS.items()}
         counts = ", and ".join(f"to {text} in {count}" for text, count in wins.items())
         yield f"The {loss} loss prefers the true mask {counts} of {true.count()} videos."
-    yield f"Each video's picture is in the folder {out.stem}/ beside this table."
+    yield f"A report has each video's picture under Pictures. On disk, they are in {out.stem}/."

@@ -14,7 +14,7 @@ from cyclopts import Parameter
 
 from lrtl.datasets.layout import VOID, Sequence, checked_masks
 from lrtl.datasets.registry import scored_sequences
-from lrtl.evaluate import layouts
+from lrtl.evaluate import layouts, legends
 from lrtl.evaluate.coverage import coverage_of
 from lrtl.evaluate.metrics import similarities
 from lrtl.evaluate.score import check_sequences, corrected_frames
@@ -181,7 +181,9 @@ def write_objects_table(
         if not coverage.is_comparable and len(published):
             published = published[published["dataset"] != dataset]
     both, heading = pd.concat([published, measured]).round(6), LABELS if labels else layouts.NAMES
-    write_versions(_lay_out(both, heading, is_selection="J" not in rows), out, notes)
+    datasets = ", ".join(layouts.TITLES.get(name, name) for name in rows["dataset"].unique())
+    legend = legends.legend(out, f"Scores of objects on {datasets}", legends.OBJECTS)
+    write_versions(_lay_out(both, heading, is_selection="J" not in rows), out, legend, notes)
 
 
 def _lay_out(table: pd.DataFrame, heading: str, is_selection: bool) -> pd.DataFrame:

@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from lrtl.evaluate import layouts
+from lrtl.evaluate import layouts, legends
 from lrtl.evaluate.coverage import Coverage, coverage_of
 from lrtl.evaluate.gains import describe_gain, gain_of
 from lrtl.evaluate.metrics import bootstrap_interval
@@ -103,7 +103,7 @@ def write_paper_table(
         merged = pd.DataFrame({"row": rows, "experiment": as_paper}).merge(_under_protocol(runs))
         table, text = _beside_published(merged, published, coverages)
         below += _describe_unmerged(named, left_out)
-        _write(table, text, coverages, own_notes, out, [*_add_gain(table, runs), *below])
+        _write(name, table, text, coverages, own_notes, out, [*_add_gain(table, runs), *below])
         return
     if scores:
         repeated = _repeated(name, named, runs)
@@ -121,7 +121,8 @@ def write_paper_table(
     table.loc[is_partial & is_ours, [*PUBLISHED.values()]] = np.nan
     shown = table[~is_partial | table["row"].isin(rows)]
     shown = shown.assign(J_paper=shown["J_paper"].mask(is_partial))
-    _write(table, layouts.by_dataset(shown.round(6), datasets), coverages, own_notes, out, below)
+    text = layouts.by_dataset(shown.round(6), datasets)
+    _write(name, table, text, coverages, own_notes, out, below)
 
 
 def _describe_unmerged(named: pd.DataFrame, left_out: list[str] | None) -> list[str]:
@@ -159,6 +160,7 @@ def _add_gain(table: pd.DataFrame, runs: pd.DataFrame) -> list[str]:
 
 
 def _write(
+    name: str,
     table: pd.DataFrame,
     text: pd.DataFrame,
     coverages: dict[str, Coverage],
@@ -170,13 +172,14 @@ def _write(
     notes = {dataset: " ".join(one.notes) for dataset, one in coverages.items() if one.notes}
     if notes or own_notes:
         of_rows = [
-            join_notes(own_notes.get(str(name).removesuffix(AS_PAPER)), notes.get(dataset))
-            for name, dataset in zip(table["experiment"], table["dataset"], strict=True)
+            join_notes(own_notes.get(str(run).removesuffix(AS_PAPER)), notes.get(dataset))
+            for run, dataset in zip(table["experiment"], table["dataset"], strict=True)
         ]
         is_made = table["experiment"].notna()
         table = table.assign(note=pd.Series(of_rows, table.index).where(is_made, table.get("note")))
     write_csv(whole_numbers(table), out)
-    write_versions(text, out, [*findings, *own_notes.values(), *notes.values()])
+    legend = legends.of_paper_table(out, name)
+    write_versions(text, out, legend, [*findings, *own_notes.values(), *notes.values()])
 
 
 def _measured(runs: pd.DataFrame) -> pd.DataFrame:

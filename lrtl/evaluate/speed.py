@@ -8,6 +8,7 @@ import pandas as pd
 import torch
 
 from lrtl.datasets.layout import Sequence
+from lrtl.evaluate import legends
 from lrtl.evaluate.versions import write_versions
 from lrtl.files.tables import read_csv, write_csv
 from lrtl.files.text_tables import Score
@@ -93,4 +94,5 @@ def write_speed_table(rows: list[Path], out: Path, *, left_out: list[str] | None
         "Frames per second": table["fps"].map(Score),
         "In the paper": table["fps_paper"].map(Score),
     }
-    write_versions(pd.DataFrame(text), out, describe_left_out(left_out))
+    legend = legends.legend(out, "Inference speed", legends.SPEED)
+    write_versions(pd.DataFrame(text), out, legend, describe_left_out(left_out))

@@ -13,7 +13,7 @@ import torch.nn.functional as F
 from tqdm import tqdm
 
 from lrtl.datasets.stills import BENCHMARKS, read_stills
-from lrtl.evaluate import layouts
+from lrtl.evaluate import layouts, legends
 from lrtl.evaluate.tables import whole_numbers
 from lrtl.evaluate.versions import write_versions
 from lrtl.figures.stills import StillsSheet
@@ -120,7 +120,8 @@ def write_stills_table(scores: list[Path], out: Path, *, left_out: list[str] | N
     table["row"] = table["experiment"] + marks
     columns = {heading: layouts.score(name) for name, heading in HEADINGS.items()}
     text = layouts.lay_out(table.round(6), "row", columns, "benchmark", first=layouts.NAMES)
-    write_versions(text, out, [*describe_left_out(left_out), *notes])
+    legend = legends.legend(out, "Scores on still images", legends.STILLS)
+    write_versions(text, out, legend, [*describe_left_out(left_out), *notes])
 
 
 def _is_subset(benchmark: str, images: int) -> bool:

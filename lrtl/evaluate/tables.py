@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pandas as pd
 
-from lrtl.evaluate import layouts
+from lrtl.evaluate import layouts, legends
 from lrtl.evaluate.coverage import coverage_of
 from lrtl.evaluate.metrics import difference_interval, statistics
 from lrtl.evaluate.protocols import (
@@ -114,13 +114,18 @@ def write_tables(
     Raises:
         ValueError: runs cover different sequences, or a sequence has no frame that counts.
     """
+    of_table = legends.of_scores(table, dataset)
+    of_sequences = legends.of_scores(sequences, dataset, by_video=True)
+    of_differences = legends.of_differences(differences, dataset, HARM)
     if not scores:
         print(f"{dataset} has no ground truth, so {table} has no rows; see results/masks/{dataset}")
         for csv, columns in ((table, TABLE), (sequences, SEQUENCES), (differences, DIFFERENCES)):
             write_csv(pd.DataFrame(columns=columns), csv)
-        write_page(table, write_summary(pd.DataFrame(columns=TABLE), table))
-        write_versions(pd.DataFrame(columns=["Sequence"]), sequences)
-        write_versions(layouts.by_pair(pd.DataFrame(columns=DIFFERENCES)), differences)
+        write_page(table, write_summary(pd.DataFrame(columns=TABLE), table), of_table)
+        write_versions(pd.DataFrame(columns=["Sequence"]), sequences, of_sequences)
+        write_versions(
+            layouts.by_pair(pd.DataFrame(columns=DIFFERENCES)), differences, of_differences
+        )
         return
     measured, pooled = read_runs(scores), is_pooled(dataset)
     coverage = coverage_of(dataset, {*measured["sequence"]}, prepared or [])
@@ -147,15 +152,16 @@ def write_tables(
     pairs = with_protocol_differences(compared(measured), measured, pooled)
     below = [*(remarks or []), *describe_left_out(left_out), *own_notes.values(), *coverage.notes]
     findings, baseline = describe_custom_rows(pairs, stated), baseline_of(reported, coverage)
-    write_page(table, write_summary(by_experiment.round(6), table, baseline, [*findings, *below]))
+    all_notes = write_summary(by_experiment.round(6), table, baseline, [*findings, *below])
+    write_page(table, all_notes, of_table)
     published = read_reported("sequences.csv", dataset)
     write_csv(_with_published(by_sequence, published, SEQUENCES), sequences)
     text = layouts.by_sequence(
         by_sequence.round(6), published[:0] if coverage.is_altered else published
     )
-    write_versions(text, sequences, below, best_in_rows=True)
+    write_versions(text, sequences, of_sequences, below, best_in_rows=True)
     write_csv(pairs, differences)
-    write_versions(layouts.by_pair(pairs), differences, below)
+    write_versions(layouts.by_pair(pairs), differences, of_differences, below)
 
 
 def by_experiment_name(pairs: list[str] | None) -> dict[str, str]:

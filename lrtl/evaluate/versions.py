@@ -5,13 +5,18 @@ from pathlib import Path
 
 import pandas as pd
 
-from lrtl.figures.pages import write_page
+from lrtl.figures.pages import Legend, write_page
 from lrtl.files.text_tables import write_text
 
 
 def write_versions(
-    text: pd.DataFrame, csv: Path, notes: Sequence[str] = (), *, best_in_rows: bool = False
+    text: pd.DataFrame,
+    csv: Path,
+    legend: Legend,
+    notes: Sequence[str] = (),
+    *,
+    best_in_rows: bool = False,
 ) -> None:
     """Write Markdown, LaTeX and a page beside a CSV file; see `write_text` for the arguments."""
     write_text(text, csv, notes, best_in_rows=best_in_rows)
-    write_page(csv, notes)
+    write_page(csv, notes, legend)

@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from lrtl.evaluate import layouts
+from lrtl.evaluate import layouts, legends
 from lrtl.evaluate.metrics import adjusted_rand, foreground_rand
 from lrtl.evaluate.versions import write_versions
 from lrtl.exact.movi import read_video
@@ -65,7 +65,9 @@ def write_exact_table(
         columns[heading] = layouts.score(name, "measured")
         columns[f"{heading} in the paper"] = layouts.score(name, "reported")
     text = layouts.lay_out(result.replace({"method": METHODS}).round(6), "method", columns)
-    write_versions(text, table, describe_left_out(left_out))
+    heading = "Segmentation from ground-truth trajectories"
+    legend = legends.legend(table, heading, legends.TRAJECTORIES)
+    write_versions(text, table, legend, describe_left_out(left_out))
 
 
 def _rows(path: Path, truth: dict[str, np.ndarray]) -> list[dict]:

@@ -1,10 +1,13 @@
 """Tables and videos as pages of HTML of their own, which Snakemake's report shows as they are."""
 
 from base64 import b64encode
-from collections.abc import Sequence
+from collections.abc import Container, Mapping, Sequence
 from html import escape
 from pathlib import Path
+from typing import NamedTuple
 from urllib.parse import quote
+
+import pandas as pd
 
 from lrtl.files.tables import read_csv
 from lrtl.files.whole import whole_file
@@ -20,7 +23,16 @@ table {{ border-collapse: collapse; font-variant-numeric: tabular-nums; }}
 th, td {{ padding: 4px 10px; text-align: right; border-bottom: 1px solid #ddd; }}
 th {{ cursor: pointer; }}
 tbody tr:hover {{ background: #f3f3f3; }}
-p {{ max-width: 900px; }}
+h1 {{ font-size: 20px; }}
+h2 {{ font-size: 16px; margin-top: 28px; }}
+p, dl {{ max-width: 900px; }}
+dl {{ display: grid; grid-template-columns: max-content 1fr; gap: 6px 16px; }}
+dt {{ font-weight: bold; }}
+dd {{ margin: 0; }}
+.reported {{ background: #fff3d6; font-style: italic; }}
+tr.reported > :first-child::before {{ content: "paper: "; color: #694200; }}
+td {{ white-space: nowrap; }}
+td:last-child {{ white-space: normal; }}
 video {{ display: block; max-width: 100%; height: 80vh; }}
 </style>
 {body}
@@ -38,26 +50,62 @@ document.querySelectorAll("th").forEach((head, column) => head.onclick = () => {
 LINKED = """<p>This video has {megabytes:,.0f} MB, so it is in neither this page nor a report.
 It plays only while this page lies beside it. Otherwise, open <a href="{link}">{path}</a>.</p>
 <video controls muted preload="metadata" src="{link}" onerror="this.remove()"></video>"""
+SOME_REPORTED = "Shaded figures are those that a paper reports. Only the others were measured here."
+ALL_REPORTED = "All of these figures are those that a paper reports. None was measured here."
 
 
-def write_page(product: Path, notes: Sequence[str] = ()) -> None:
+class Legend(NamedTuple):
+    """What a reader of a table needs to know."""
+
+    heading: str
+    columns: Mapping[str, str]  # the meaning of each
+    reported: Container[str] = ()  # the columns that hold a paper's figures
+
+
+def write_page(product: Path, notes: Sequence[str] = (), legend: Legend | None = None) -> None:
     """Write a page `NAME.html` beside a table `NAME.csv` or a video `NAME.mp4`.
 
-    The page begins with the `notes`. A table has the cells of the CSV as they stand there, without
-    the columns that no row fills. A video of up to `MAX_EMBEDDED_BYTES` is embedded, so that the
-    page needs no other file. The page links to a larger one.
+    A table has the cells of the CSV as they stand there, without the columns that no row fills. The
+    `notes` stand above it, and the meanings of its columns below. A video of up to
+    `MAX_EMBEDDED_BYTES` is embedded, so that the page needs no other file. The page links to a
+    larger one.
     """
-    body = "".join(f"<p>{escape(note, quote=False)}</p>\n" for note in notes)
-    body += {".csv": _table, ".mp4": _video}[product.suffix](product)
+    legend = legend or Legend(product.name, {})
+    body = _table(product, notes, legend) if product.suffix == ".csv" else _video(product)
     with whole_file(product.with_suffix(".html")) as temporary:
-        temporary.write_text(PAGE.format(title=escape(product.name), body=body), "utf-8")
+        temporary.write_text(PAGE.format(title=escape(legend.heading), body=body), "utf-8")
 
 
-def _table(csv: Path) -> str:
+def _table(csv: Path, notes: Sequence[str], legend: Legend) -> str:
     cells = read_csv(csv, dtype=str, na_filter=False)
     if len(cells):
         cells = cells.loc[:, (cells != "").any()]
-    return cells.to_html(index=False, border=0) + SORT
+    rows, columns = _reported_rows(cells), [name in legend.reported for name in cells]
+    if any(rows) or (rows and any(columns)):
+        notes = [*notes, ALL_REPORTED if all(rows) else SOME_REPORTED]
+    lines = [_element("h1", legend.heading), *(_element("p", note) for note in notes), "<table>"]
+    lines += ["<colgroup>", *(_opening("col", is_reported) for is_reported in columns)]
+    lines += ["<thead><tr>", *(_element("th", name) for name in cells), "</tr></thead><tbody>"]
+    for is_reported, row in zip(rows, cells.itertuples(index=False), strict=True):
+        lines += [_opening("tr", is_reported), *(_element("td", cell) for cell in row), "</tr>"]
+    lines += ["</tbody></table>", "<h2>Columns</h2>", "<dl>"]
+    for name in (name for name in cells if name in legend.columns):
+        lines += [_element("dt", name), _element("dd", legend.columns[name])]
+    return "\n".join([*lines, "</dl>", SORT])
+
+
+def _reported_rows(cells: pd.DataFrame) -> list[bool]:
+    """Find the rows of a paper. Ours name one only as the source of a figure beside their own."""
+    own = cells.reindex(columns=["source", "seeds"], fill_value="")
+    return (~own["source"].isin(["", "measured"]) & (own["seeds"] == "")).tolist()
+
+
+def _opening(tag: str, is_reported: bool) -> str:
+    return f'<{tag} class="reported">' if is_reported else f"<{tag}>"
+
+
+def _element(tag: str, text: str) -> str:
+    return f"<{tag}>{escape(text, quote=False)}</{tag}>"
 
 
 def _video(video: Path) -> str:

@@ -67,3 +67,22 @@ def test_a_table_has_its_notes_as_text_and_no_empty_column(tmp_path):
     write_page(tmp_path / "table.csv", ["<b> & c"])
     page = (tmp_path / "table.html").read_text()
     assert re.findall("<(?:p|th)>(.*)</", page) == ["&lt;b&gt; &amp; c", "name", "J"]
+
+
+@pytest.mark.parametrize(
+    ("rows", "marked", "sentence"),
+    [
+        (["measured,1,"], [], None),
+        (["measured,1,", "Table 2,,5"], ["Table 2"], pages.SOME_REPORTED),
+        (["Table 2,3,5"], [], pages.SOME_REPORTED),  # our row, beside the paper's figure
+        (["Table 2,,5"], ["Table 2"], pages.ALL_REPORTED),
+    ],
+)
+def test_the_figures_of_a_paper_are_marked(tmp_path, rows, marked, sentence):
+    (tmp_path / "table.csv").write_text("\n".join(["source,seeds,J_paper", *rows]))
+    write_page(tmp_path / "table.csv", legend=pages.Legend("<i>", {}, ["J_paper"]))
+    page = (tmp_path / "table.html").read_text()
+    assert "<h1>&lt;i&gt;</h1>" in page
+    assert re.findall('<tr class="reported">\n<td>(.*)</td>', page) == marked
+    assert re.findall("<p>(.*)</p>", page) == [sentence] * bool(sentence)
+    assert page.count('<col class="reported">') == bool(sentence)
