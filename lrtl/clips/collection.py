@@ -125,7 +125,7 @@ def _read_summary(folder: Path) -> dict[str, Any]:
 
 def _current(entry: Summary, folder: Path) -> Summary:
     """Summarise a shot again if an earlier release described it, and its files can be read."""
-    if "missing" not in entry:
+    if "reasons" not in entry:
         with suppress(ValueError):
             out = OutputFolder(folder, predicts=True)
             return compact(summarise(out, entry["name"])) | {"source": entry["source"]}
@@ -135,7 +135,6 @@ def _current(entry: Summary, folder: Path) -> Summary:
 def _join(folders: dict[str, Path], out: Path, archived: list[str]) -> int:
     """Join the tables and summaries in the folders of some videos, and count those with masks."""
     shots, finished, damaged = list[Summary](), list[str](), dict[str, str]()
-    doubtful = dict[str, str]()
     with whole_file(out / TABLE, record=False) as path, path.open("wb") as table:
         table.write(f"{COLUMNS}\n".encode())
         for name, folder in folders.items():
@@ -143,9 +142,6 @@ def _join(folders: dict[str, Path], out: Path, archived: list[str]) -> int:
             if "table" in about and sha256_of(folder / TABLE) != about["table"]:
                 raise ValueError(f"{folder / TABLE} is damaged; delete it, and run snakemake again")
             shots += [_current(one, folder) | {"folder": [VIDEOS, name]} for one in about["shots"]]
-            doubtful |= {
-                x["name"]: x["remark"] for x in about["shots"] if x["status"] == "doubtful"
-            }
             finished += [name] * bool(about["shots"])
             if damage := without_folder(about["damage"] or ""):  # 0.10.0 stored whole paths
                 is_named = damage.startswith(f"{name}.")  # else two files may have one name
@@ -154,7 +150,9 @@ def _join(folders: dict[str, Path], out: Path, archived: list[str]) -> int:
                 end = b"," * (COLUMNS.count(",") - rows.readline().count(b",")) + b"\n"
                 table.writelines(row[:-1] + end for row in rows)  # 0.10.0 had fewer columns
     write_page(out / VIEWER, shots, [*damaged.values()])
-    remarks = {"damaged": damaged, "doubtful": doubtful, "archived": archived}
+    doubtful = {one["name"]: one["remark"] for one in shots if one["status"] == "doubtful"}
+    empty = [one["name"] for one in shots if one["status"] == "empty"]
+    remarks = {"damaged": damaged, "doubtful": doubtful, "empty": empty, "archived": archived}
     sums = {"checksums": {name: sha256_of(out / name) for name in KEPT}}
     write_record(out / COLLECTION, {"format": FORMAT, "videos": finished} | remarks | sums)
     return len(finished)

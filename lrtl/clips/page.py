@@ -9,6 +9,7 @@ from typing import Any
 
 import numpy as np
 
+from lrtl.clips.shot_data.contacts import MAX_APART_FRAMES, MAX_GAP, MIN_GAP
 from lrtl.figures.overlays import object_colour
 from lrtl.files.images import natural
 from lrtl.files.whole import whole_file
@@ -31,6 +32,7 @@ def write_page(viewer: Path, summaries: list[Summary], damage: Sequence[str] = (
     shots.sort(key=lambda one: natural(one["name"]))
     colours = [object_colour(number) for number in range(1, 256)]  # which then repeat
     data = {"shots": shots, "colours": colours, "min_stability": MIN_STABILITY, "damage": damage}
+    data["limits"] = {"minGap": MIN_GAP, "maxJoinedGap": MAX_GAP, "maxApart": MAX_APART_FRAMES}
     text = json.dumps(data, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
     page = _source("page.html").replace("{{style}}", _source("style.css"))
     page = page.replace("{{script}}", script())

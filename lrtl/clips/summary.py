@@ -10,6 +10,7 @@ from lrtl.clips.damage import describe_damage
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.frame_clock import FrameClock
+from lrtl.clips.id_doubts import find_losses, list_doubts
 from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
 from lrtl.clips.shot_data.contacts import count_open, describe_contacts
@@ -23,7 +24,7 @@ from lrtl.compat.outputs import PREDICTED
 from lrtl.media.bars import Bars
 from lrtl.media.spans import spans
 from lrtl.objects.counting.pace import Pace
-from lrtl.postprocess.doubts import advice_on_network, doubts_of_ids, doubts_of_network, find_doubts
+from lrtl.postprocess.doubts import advice_on_network, doubts_of_network, find_doubts
 from lrtl.postprocess.notes import describe_gaps, describe_methods
 from lrtl.postprocess.scene import BY_NETWORK, frames_of
 
@@ -33,6 +34,7 @@ HINTS = (
     "frame. An object that fills most of the frame is taken for the background."
 )
 EARLIER_PREDICTION = "An earlier release made these masks without ids; remove them to get ids."
+MISSED = "something moves outside the masks."
 UNCERTAIN = 'Contacts or gaps with uncertain ids: {}; "Next doubtful" in the viewer visits them.'
 
 logger = logging.getLogger(__name__)
@@ -86,9 +88,11 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
     summary |= {"sheet": SHEET in pictures and has_ids, "overlay": OVERLAY in pictures}
     summary |= {"motion_sheet": MOTION_SHEET in pictures}
     summary |= {"has_ids": has_ids, "is_photo": out.is_photo(name)}
+    summary["reasons"] = []  # for doubtful frames, each behind its first and last frame
     if (scene := about.get("scene", {})).get(BY_NETWORK) or not has_ids:
         doubtful = frames_of(summary, "doubtful") | frames_of(scene, "missed")
         summary["doubtful"] = spans(sorted(doubtful))
+        summary["reasons"] += [[*span, MISSED] for span in scene.get("missed", ())]
         status, remark = _remark_on_network(summary, scene)
         notes = [EARLIER_PREDICTION] if (masks / PREDICTED).exists() else []
     else:
@@ -98,19 +102,26 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
     if repairs := about.get("repairs"):
         summary["repairs"] = repairs
         notes.append(f"Repairs of the ids: {len(repairs)}.")
-    elif doubts := doubts_of_ids(scene, len(summary["objects"])):
-        status, notes = status or "doubtful", [f"The ids are doubtful: {doubts[0]}.", *notes]
     summary |= describe_contacts(about, summary["frames"], data.stored_rows)
     contacts = [contact[:2] for contact in summary.get("uncertain", ())]
-    summary["doubtful"] = sorted(summary["doubtful"] + contacts)
     paths = summary.pop("paths", None)  # which 0.12.0 did not store
     length, inside = len(summary["frames"]), set[tuple[int, int]]()
-    if data.manifest and is_fixed(scene.get("fixed_camera", ()), length):
+    has_paths = is_fixed(scene.get("fixed_camera", ()), length)
+    if data.manifest and has_paths:
         summary["paths"] = paths or trace_paths(data.stored_rows(), prod(data.manifest.size))
         inside = ends_inside(data.stored_rows(), data.manifest.size)
     if scene.get("closed"):
         inside = {(one["id"], t) for one in summary["objects"] for t in _ends(one)}
     summary["missing"] = missing_fraction(summary["objects"], length, inside)
+    losses = find_losses(data, summary, inside) if data.manifest and has_paths else []
+    if doubts := list_doubts(data, summary, losses):
+        status, notes = (
+            status or "doubtful",
+            [f"The ids are doubtful: {'; '.join(doubts)}.", *notes],
+        )
+    lost = [[*span, f"{loss.reason}."] for loss in losses for span in loss.stretches]
+    summary["reasons"] += lost
+    summary["doubtful"] = sorted(summary["doubtful"] + contacts + [one[:2] for one in lost])
     record = data.record
     if shot := record.get("shot"):
         summary["pauses"] = _long_pauses(data.stored_timeline(), shot)
@@ -122,7 +133,9 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
     if damage := describe_damage(about.get("damaged", ()), record):
         summary["damage"] = damage
         notes.append(f"The clip is damaged: {damage}.")
-    count = 0 if has_removals(about) else summary.get("unlabelled_frames", 0)
+    count = summary.get("unlabelled_frames", 0)
+    if has_removals(about):  # the user knows why that foreground has no id
+        count = min(count, data.unrepaired().count_unlabelled())
     if summary["objects"] and count >= MIN_BRIEF_FRAMES:
         shadows = " Reflections and shadows get none." * bool(frames_of(scene, "fixed_camera"))
         notes.append(f"In {count} frames some foreground has no object id.{shadows} {BRIEF_HINT}")

@@ -15,9 +15,11 @@ from lrtl.clips.export.sources import SourceFinder
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.redrawing import follow_edits
 from lrtl.clips.repairs import repair_shot, undo_repair
-from lrtl.clips.shot_data.contacts import find_reversed
+from lrtl.clips.shot_data.contacts import describe_contacts, find_reversed
+from lrtl.clips.shot_data.encounters import Encounters
 from lrtl.clips.shot_data.manifest import Repair
 from lrtl.clips.shot_data.mending import needs_segmenting
+from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import finish_staged, holding
 from lrtl.datasets.clips import Shot
 
@@ -97,9 +99,11 @@ def repair(
         else:
             start = frames[0] if first is None else _frame(first, frames)
             change = Repair.model_validate({"kind": kinds[0], "ids": ids, "first": start})
+            reversal = _describe_reversal(data, change, frames) if swap else None
             count = repair_shot(out, shot, data, change)
             logger.info(f"{name}: {change} changed {count} frame{'s' * (count > 1)}.")
-            _say_if_reversed([*data.repairs, change], frames)
+            if reversal:
+                logger.warning(reversal)
             back = f"lrtl repair {chosen} --undo"
             logger.info(f"Reload the viewer to check it. To take it back: {back}")
     if had_overlay and not overlay.exists():
@@ -107,19 +111,23 @@ def repair(
         logger.info(f"{overlay} showed the old ids, and is removed. {again}")
 
 
-def _say_if_reversed(repairs: list[Repair], frames: list[str]) -> None:
-    """Say so if the last of a shot's repairs takes an earlier one back."""
+def _describe_reversal(data: ShotData, swap: Repair, frames: list[str]) -> str | None:
+    """Say so if a swap would take back an earlier one of the same encounter."""
+    if not data.repairs:
+        return None
+    repairs = [*data.repairs, swap]
     starts = [frames.index(one.first) for one in repairs]
     changes = [(start, one.changes) for start, one in zip(starts, repairs, strict=True)]
-    if (n := find_reversed(changes)) is None:
-        return
+    contacts = describe_contacts(data.findings, frames, data.stored_rows)
+    encounters = Encounters(swap.ids, contacts, data.stored_rows())
+    if (n := find_reversed(changes, encounters.are_one)) is None:
+        return None
     early, late = sorted((starts[n], starts[-1]))
     reversal = f"This reverses the earlier repair {repairs[n]}"
     if early == late:
-        logger.warning(f"{reversal}, so these ids are as they were before it.")
-    else:
-        net = f"Together, they change only the frames {frames[early]} to {frames[late - 1]}."
-        logger.warning(f"{reversal}, from frame {frames[late]} on. {net}")
+        return f"{reversal}, so the two cancel out."
+    net = f"Together, they change only the frames {frames[early]} to {frames[late - 1]}."
+    return f"{reversal}, from frame {frames[late]} on. {net}"
 
 
 def _candidates(path: Path) -> list[Candidate]:

@@ -1,6 +1,7 @@
 """The viewer leads a person to what is wrong, and says nothing that the export contradicts."""
 
 import random
+import re
 import shlex
 from itertools import pairwise
 from pathlib import Path
@@ -17,7 +18,7 @@ from lrtl.commands.repair import repair
 from lrtl.figures.videos import write_video
 from lrtl.files.images import write_mask
 from tests.clips.fakes import clip_at
-from tests.clips.helpers import OUT, segment
+from tests.clips.helpers import OUT, segment, warnings
 
 pytestmark = pytest.mark.long
 SIZE, TOPS = (72, 96), (20, 30, 54)  # the second are those of three animals
@@ -178,3 +179,84 @@ def test_cuts_and_pauses_are_explained_and_crossed(page, segmented):
     assert "pauses for 10:00.04" in page.inner_text("#break")
     page.click("#back"), page.click("#play")
     page.wait_for_function("frame >= 10")
+
+
+def test_a_clip_without_a_result_comes_first_and_next_clip_keeps_the_order(page, monkeypatch):
+    def lefts(name, t):
+        return {"a": {1: 20}, "b": {1: 20} | ({2: 60} if t < 10 else {}), "c": {}}[name]
+
+    def next_clip():
+        return page.get_by_label("Next clip").get_attribute("href").removeprefix("#clip=")
+
+    use(monkeypatch, lefts)
+    segment(*(film(f"{name}.mp4", 30) for name in "abc"), no_cuts=True, no_masks=True)
+    show(page, "#all")
+    assert page.locator(".card h2").all_inner_texts() == ["c", "b", "a"]
+    assert page.inner_text("#totals") == "3 clips: 1 without a result, 2 with objects"
+    page.click(".card:has(h2:text-is('b'))")
+    page.wait_for_function("shot?.name === 'b'")
+    assert next_clip() == "a"
+    page.get_by_role("button", name="Next doubtful").click()
+    assert "In the frames 00010 to 00029, an id has no row" in page.inner_text("#contact")
+    repair(OUT / "b", remove=2)  # which would put b behind a
+    page.reload()
+    assert next_clip() == "a" and page.is_hidden("#review")
+
+
+def test_joins_and_removals_cover_the_whole_id_and_only_possible_joins_are_offered(
+    page, monkeypatch
+):
+    def command(kind, *ids, scope="all", frame=20):
+        show(page, f"#frame={frame}")
+        settled_frame(page)
+        page.select_option("#kind", kind)
+        if scope != "all":
+            page.select_option("#scope", scope)
+        page.evaluate("ids => ids.forEach(choose)", ids)
+        return page.inner_text("#command code") if page.is_visible("#command") else None
+
+    # The boxes of 1 and 2 touch, except in the first ten frames.
+    use(monkeypatch, lambda _, t: {1: 20, 2: 60 if t < 10 else 20, 3: 40})
+    segment(film("a.mp4", 24), no_cuts=True, no_masks=True)
+    assert command("remove", 3).endswith("--remove 3")
+    assert command("remove", 3, scope="from").endswith("--remove 3 --from 00020")
+    assert command("join", 2, 1) is None and "two individuals" in page.inner_text("#reversal")
+    assert command("join", 2, 1, scope="from", frame=4) is None
+    with pytest.raises(ValueError, match="two individuals"):
+        repair(OUT, join=(2, 1), first="4")
+    assert command("join", 2, 1, scope="from", frame=5).endswith("--join 2 1 --from 00005")
+    assert page.inner_text("#effect").startswith("1 becomes 2 from frame 00005 on")
+    repair(OUT, join=(2, 1), first="5")
+
+
+def test_a_contact_stays_right_until_a_swap_within_it(page, monkeypatch):
+    def is_ticked():
+        return "You found" in review(page)[3][2]
+
+    use(monkeypatch, lambda _, t: {1: 20, 2: 26 if t in NEAR else 60, 3: 40}, CONTACTS)
+    segment(film("a.mp4", 72), no_cuts=True, no_masks=True)
+    review(page)
+    page.get_by_label("The ids are right").click()
+    repair(OUT, swap=(1, 2), first="42")
+    assert is_ticked()
+    repair(OUT, swap=(1, 3), first="2")
+    assert is_ticked()
+    repair(OUT, swap=(1, 3), first="61")
+    assert not is_ticked()
+
+
+@pytest.mark.parametrize("contacts", [CONTACTS, ()])
+def test_only_a_swap_of_the_same_encounter_is_called_reversed(page, monkeypatch, caplog, contacts):
+    def reversed_by(frame):
+        show(page)
+        settled_frame(page)
+        shown = page.evaluate(f"reversalWarning([1, 2], {frame})")
+        caplog.clear()
+        repair(OUT, swap=(1, 2), first=str(frame))
+        named = re.findall(r"--from (\d+)", warnings(caplog))
+        assert named == re.findall(r"swapped from frame (\d+)", shown)
+        return [*map(int, named)]
+
+    use(monkeypatch, lambda _, t: {1: 20, 2: 20 if t in NEAR else 60}, contacts)
+    segment(film("a.mp4", 72), no_cuts=True, no_masks=True)
+    assert [*map(reversed_by, (20, 62, 20, 15, 61))] == [[], [], [20], [], [62]]

@@ -13,6 +13,8 @@ from lrtl.clips.shot_data.measures import Changes, box_gaps
 
 MAX_SEARCH = 250  # frames before and after a contact in which its objects may part
 MIN_GAP = 0.25  # between two objects that are apart, as a fraction of the smaller one's length
+MAX_APART_FRAMES = 5  # in which two ids may be apart and still be joined, as when one takes over
+MAX_GAP = 0.2  # between the boxes of two parts of one object, as a fraction of their longest side
 
 
 class Contact(NamedTuple):
@@ -118,22 +120,34 @@ def changes_of(kind: str, ids: Sequence[int]) -> dict[int, int]:
     return {"swap": {one: other, other: one}, "join": {other: one}, "remove": {one: 0}}[kind]
 
 
-def find_reversed(repairs: Sequence[tuple[int, Changes]]) -> int | None:
-    """Find the latest of some repairs whose ids the last one takes back; None if there is none.
+def find_reversed(
+    repairs: Sequence[tuple[int, Changes]], are_one: Callable[[int, int], bool] = lambda *_: True
+) -> int | None:
+    """Find the nearest swap in force that the last of some repairs takes back, if there is one.
+
+    Args:
+        repairs: as for `IdHistory`.
+        are_one: tells whether swaps from two frames are meant for the same encounter.
 
     >>> swap, other = changes_of("swap", [1, 2]), changes_of("swap", [3, 4])
     >>> find_reversed([(10, swap), (5, other), (30, swap)]), find_reversed([(10, swap), (5, other)])
     (0, None)
     """
-    named = {number for _, changes in repairs for number in changes}
-    for n in reversed(range(len(repairs) - 1)):
-        frame, states = max(repairs[n][0], repairs[-1][0]), [[*named]]
-        for start, changes in repairs:
-            states.append([changes.get(one, one) if start <= frame else one for one in states[-1]])
-        objects = zip(states[n], states[n + 1], states[-2], states[-1], strict=True)
-        changed = [(first, then, now) for first, then, last, now in objects if last != now]
-        if changed and all(now == first != then for first, then, now in changed):
-            return n
+    *earlier, (start, changes) = repairs
+    if {*changes} != {*changes.values()}:  # a join or a removal
+        return None
+    named = {number for _, one in repairs for pair in one.items() for number in pair}
+    history = IdHistory(earlier, named)
+    own = np.isin(history.at(start), [*changes])
+
+    def exchanges(before: np.ndarray, after: np.ndarray) -> bool:
+        return {*before[own]} == {*after[own]} and bool((before != after)[own].all())
+
+    frames = [t for t in history.starts.tolist() if exchanges(history.at(t - 1), history.at(t))]
+    for frame in sorted((t for t in frames if are_one(t, start)), key=lambda t: abs(t - start)):
+        for n in (n for n in reversed(range(len(earlier))) if earlier[n][0] == frame):
+            if exchanges(*(IdHistory(earlier[:end], named).at(frame) for end in (n, n + 1))):
+                return n
     return None
 
 

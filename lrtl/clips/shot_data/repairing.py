@@ -16,6 +16,7 @@ import numpy as np
 
 from lrtl.clips.clip_masks import ARCHIVE
 from lrtl.clips.records import read_json
+from lrtl.clips.shot_data.contacts import MAX_APART_FRAMES, MAX_GAP
 from lrtl.clips.shot_data.conversion import listed_id_range, sums_before_repair
 from lrtl.clips.shot_data.edits import EditedMasks
 from lrtl.clips.shot_data.manifest import ARCHIVE_ROLE, Repair
@@ -32,8 +33,6 @@ from lrtl.objects.labels import OBJECTS_FILE
 
 UNDO = "undo.json"  # in an archive: the checksums that its masks had after the repair
 EDITED = "edited.json"  # likewise: the outlines that the edited frames had before it
-MAX_APART_FRAMES = 5  # in which two ids may be apart and still be joined, as when one takes over
-MAX_GAP = 0.2  # between the boxes of two parts of one object, as a fraction of their longest side
 
 
 def stage_repair(data: ShotData, stage: Path, repair: Repair) -> int:

@@ -198,6 +198,10 @@ class ShotData:
         """Return `Measures.rows` with its repairs, and read no mask; empty without a store."""
         return (self._store.measures if self.manifest else Measures.of(())).rows
 
+    def unrepaired(self) -> Measures:
+        """Return its measurements before any repair or edit; empty without a store."""
+        return self._store.first if self.manifest else Measures.of(())
+
     def video_in(self, root: Path) -> Path:
         """Name the viewer's video of it, in its output folder or in a stage."""
         return root / PLAIN.format(self.name)

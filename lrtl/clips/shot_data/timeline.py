@@ -62,7 +62,15 @@ def listed_objects(timeline: dict[str, Any]) -> dict[str, Any]:
 def missing_fraction(
     objects: list[dict[str, Any]], length: int, inside: Container[tuple[int, int]]
 ) -> float:
-    """Estimate the fraction of its rows that a shot lacks.
+    """Estimate the fraction of its rows that a shot lacks; see `count_rows` for the arguments."""
+    present, expected = count_rows(objects, length, inside)
+    return round(float(1 - present.sum() / expected.sum()), 5) if objects else 0.0
+
+
+def count_rows(
+    objects: list[dict[str, Any]], length: int, inside: Container[tuple[int, int]]
+) -> tuple[np.ndarray, np.ndarray]:
+    """Count the rows (F,) that each frame of a shot has, and those (F,) that it should have.
 
     Args:
         objects: as in its timeline.
@@ -78,7 +86,7 @@ def missing_fraction(
         expected[length if (one["id"], ends[-1]) in inside else ends[-1] + 1] -= 1
     present = present.cumsum()
     expected = expected.cumsum().clip(max=present.max())  # a new id may continue a lost one
-    return round(float(1 - present.sum() / expected.sum()), 5) if objects else 0.0
+    return present[:length], expected[:length]
 
 
 def ends_inside(rows: np.ndarray, size: tuple[int, int]) -> set[tuple[int, int]]:

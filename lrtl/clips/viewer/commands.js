@@ -17,11 +17,14 @@ function shellPath(...parts) {
 
 const repairOf = (one) => `lrtl repair ${shellPath(...(one.folder ?? []), one.name)}`;
 
+// Without the frame `from`, the repair covers all frames.
 function repairCommand(one, kind, ids, from) {
+  const command = `${repairOf(one)} --${kind} ${ids.join(" ")}`;
+  if (from === undefined) return command;
   const flag = /^\w[\w.-]*$/.test(from)
     ? `--from ${from}`
     : `--from='${from.replaceAll("'", "'\\''")}'`;
-  return `${repairOf(one)} --${kind} ${ids.join(" ")} ${flag}`;
+  return `${command} ${flag}`;
 }
 
 function exportCommand(format) {

@@ -3,7 +3,7 @@
 
 // Names come from users' files, so they enter the page only as text and as encoded URLs.
 const $ = (selector) => document.querySelector(selector);
-const { shots, colours, min_stability, damage } = JSON.parse($("#data").textContent);
+const { shots, colours, min_stability, damage, limits } = JSON.parse($("#data").textContent);
 const ON_DISK = location.protocol === "file:";
 
 const url = (...parts) => parts.map(encodeURIComponent).join("/");
@@ -81,6 +81,14 @@ function clock(seconds) {
   const hours = Math.floor(total / 360000),
     minutes = Math.floor(total / 6000) % 60;
   return `${hours ? `${hours}:${two(minutes)}` : minutes}:${two((total / 100) % 60)}.${two(total % 100)}`;
+}
+
+function withStorage(use) {
+  try {
+    return use();
+  } catch {
+    return undefined; // the browser forbids it, or it is full
+  }
 }
 
 function make(tag, properties, ...children) {

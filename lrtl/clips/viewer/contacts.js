@@ -2,11 +2,12 @@
 // lrtl/clips/shot_data/contacts.py chooses the frames before and after each contact, and tells from
 // their ids whether it is repaired.
 
-const NEAR_FRAMES = 250; // within which a swap may be meant for a contact
 const MARGIN = 0.3; // around enlarged objects, as a fraction of their box
 const MAX_TRAIL_POINTS = 40;
 const UNCERTAIN_COLOUR = "#c0362c";
 const SETTLED_COLOUR = "#1d8a4a";
+const CHANGING_AREA =
+  "the area of the foreground changes sharply. Check for a missed or a false object.";
 let stops = []; // contacts, and other spans of doubtful frames, in the order of time
 let visited; // the one that is being visited
 
@@ -30,27 +31,34 @@ function contactsOf(one) {
       repairedFrom,
       key: `${frames}.${counts.get(frames)}`,
     };
-    return {
-      ...contact,
-      isChecked: withStorage((storage) => storage.getItem(checkKey(one, contact))),
-    };
+    const isChecked = withStorage(() =>
+      checkKeys(one, contact).some((key) => localStorage.getItem(key)),
+    );
+    return { ...contact, isChecked };
   });
 }
 
 // The page cannot write to its folder, so the browser remembers which contacts were found right.
-// The mark lapses if one of the ids is later swapped in the contact, or shortly before it.
-function checkKey(one, { key, ids, first, last }) {
-  const isNear = ([frame, id]) => ids.includes(id) && first - NEAR_FRAMES <= frame && frame <= last;
-  const swaps = (one.swaps ?? []).filter(isNear);
-  return JSON.stringify(["lrtl checked", one.name, one.store?.version, key, ids, swaps]);
+// The mark belongs to the objects, whatever their ids are now. Only a swap in the contact ends it.
+function checkKeys(one, { key, ids, before, after, change }) {
+  const isInside = ([frame, id]) => ids.includes(id) && before < frame && frame <= after;
+  const swaps = (one.swaps ?? []).filter(isInside).map(([frame]) => frame);
+  const [some, others] = ids.map((id) => firstIdsOf(one, id, change));
+  const groups = some.flatMap((id) => others?.map((other) => [id, other]) ?? [[id]]);
+  return groups
+    .map((group) => group.toSorted((a, b) => a - b))
+    .map((group) =>
+      JSON.stringify(["lrtl checked", one.name, one.store?.version, key, group, swaps]),
+    );
 }
 
-function withStorage(use) {
-  try {
-    return use(localStorage);
-  } catch {
-    return undefined; // the browser forbids it, or it is full
-  }
+// List the ids that repairs have turned into one id in a frame. After a join there are several.
+function firstIdsOf({ store }, id, index) {
+  const undo = (ids, [, pairs]) => [
+    ...ids.filter((kept) => !pairs.some(([old]) => old === kept)),
+    ...pairs.filter(([, now]) => ids.includes(now)).map(([old]) => old),
+  ];
+  return (store?.changes ?? []).filter(([start]) => start <= index).reduceRight(undo, [id]);
 }
 
 const isRepaired = (contact) => contact.repairedFrom !== undefined;
@@ -64,8 +72,18 @@ function otherDoubts({ contacts, doubtful }) {
   return doubtful.filter((span) => !spans.has(String(span)));
 }
 
+// lrtl/clips/summary.py gives the reasons for all doubtful frames but those of a changing area.
+function reasonFor(first, last) {
+  const within = (shot.reasons ?? []).filter(([from, to]) => first <= from && to <= last);
+  return [...new Set(within.map(([, , text]) => text))].join(" Also, ") || CHANGING_AREA;
+}
+
 function listStops() {
-  const others = otherDoubts(shot).map(([first, last]) => ({ first, last }));
+  const others = otherDoubts(shot).map(([first, last]) => ({
+    first,
+    last,
+    reason: reasonFor(first, last),
+  }));
   stops = [...shot.contacts, ...others].sort((a, b) => a.first - b.first);
   visited = undefined;
   $("#review").hidden = !stops.length;
@@ -110,13 +128,15 @@ function withMargin([left, top, right, bottom]) {
 const isAround = (one, index) =>
   (one.before ?? one.first) <= index && index <= (one.after ?? one.last);
 
-// Keep the stop that is being visited while the frame lies around it; else take that of the frame.
+// A long span of doubtful frames can hold other stops, so it is left after its first frame.
+const isAt = (stop) => stop && (stop.ids ? isAround(stop, wanted) : stop.first === wanted);
+
+// Keep the stop that is being visited while the frame is at it; else take that of the frame.
 function followStops() {
   if (visited) examine(visited);
-  if (!visited || !isAround(visited, wanted)) {
-    visited = isPlaying
-      ? undefined
-      : shot.contacts.find((one) => one.first <= wanted && wanted <= one.last);
+  if (!isAt(visited)) {
+    const here = isPlaying ? [] : stops.filter((one) => one.first <= wanted && wanted <= one.last);
+    visited = here.find((one) => one.ids) ?? here.at(-1);
     if (visited) examine(visited);
   }
   return visited?.ids ? visited : undefined;
@@ -124,7 +144,7 @@ function followStops() {
 
 function visit(step) {
   const ahead = hasJumped ? stops.findIndex((one) => one.first >= wanted) : 0;
-  const place = visited
+  const place = isAt(visited)
     ? stops.indexOf(visited) + step
     : (ahead < 0 ? stops.length : ahead) - (step < 0);
   visited = stops.at(place % stops.length);
@@ -133,10 +153,25 @@ function visit(step) {
   jump(visited.change ?? visited.first);
 }
 
+function describeStop(stop) {
+  $("#contact").hidden = !stop;
+  $("#before").disabled = $("#after").disabled = !stop?.ids;
+  if (!stop || describeStop.shown === stop) return;
+  describeStop.shown = stop;
+  if (stop.ids) describeContact(stop);
+  else describeDoubtful(stop);
+}
+
+function describeDoubtful(stop) {
+  const others = stops.filter((one) => !one.ids);
+  const [first, last] = [stop.first, stop.last].map((index) => shot.frames[index]);
+  const title = `Doubt ${others.indexOf(stop) + 1} of ${others.length}. `;
+  const when = first === last ? `In frame ${first}` : `In the frames ${first} to ${last}`;
+  $("#contact").className = "";
+  $("#contact").replaceChildren(make("p", {}, make("b", {}, title), `${when}, ${stop.reason}`));
+}
+
 function describeContact(contact) {
-  $("#before").disabled = $("#after").disabled = $("#contact").hidden = !contact;
-  if (!contact || describeContact.shown === contact) return;
-  describeContact.shown = contact;
   const kind = contact.ids.length > 1 ? "Contact" : "Gap";
   const title = `${kind} ${shot.contacts.indexOf(contact) + 1} of ${shot.contacts.length}. `;
   const [text, ...rest] = isRepaired(contact) ? aboutRepaired(contact) : aboutUnrepaired(contact);
@@ -196,11 +231,13 @@ function aboutRepaired({ ids, first, last, change, repairedFrom }) {
 }
 
 function check(contact, isChecked) {
-  const key = checkKey(shot, contact);
   const hadFocus = $("#contact input").matches(":focus-visible");
-  withStorage((storage) => (isChecked ? storage.setItem(key, "yes") : storage.removeItem(key)));
+  for (const key of checkKeys(shot, contact))
+    withStorage(() =>
+      isChecked ? localStorage.setItem(key, "yes") : localStorage.removeItem(key),
+    );
   contact.isChecked = isChecked;
-  describeContact.shown = undefined;
+  describeStop.shown = undefined;
   countContacts();
   describeDoubts();
   render();

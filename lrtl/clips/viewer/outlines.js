@@ -67,6 +67,16 @@ function boxAround(points) {
   return points.reduce(widen, [Infinity, Infinity, -Infinity, -Infinity]);
 }
 
+// Measure the gap between the boxes of two ids in a frame, and their longer sides, as `box_gaps` in
+// lrtl/clips/shot_data/measures.py does. Undefined unless the frame has both.
+function gapAt(one, index, ids) {
+  const [a, b] = objectsAt(one, index, ids).map(({ box }) => box);
+  if (!b) return undefined;
+  const along = (axis) => Math.max(a[axis], b[axis]) - Math.min(a[axis + 2], b[axis + 2]);
+  const sides = [a, b].map(([left, top, right, bottom]) => Math.max(right - left, bottom - top));
+  return { gap: Math.max(along(0), along(1)), sides };
+}
+
 const middleOf = ([left, top, right, bottom]) => [(left + right) / 2, (top + bottom) / 2];
 
 // Average the points of an object's outline.

@@ -100,7 +100,29 @@ function concernOf(one) {
   return (one.missing ?? 0) + doubted + inSpans / one.frames.length + isSuspect;
 }
 
+const ORDER_KEY = `lrtl order ${location.pathname}`;
 let carded = []; // the shots in the order of their cards
+
+// Put the clips without a result first, and then those of most concern.
+function sortShots() {
+  const concerns = new Map(shots.map((one) => [one, concernOf(one)]));
+  const isEmpty = (one) => !one.objects.length;
+  carded = shots.toSorted((a, b) => isEmpty(b) - isEmpty(a) || concerns.get(b) - concerns.get(a));
+  const names = JSON.stringify(carded.map(({ name }) => name));
+  withStorage(() => sessionStorage.setItem(ORDER_KEY, names));
+}
+
+// Find the clip some steps from one, as the overview last showed them. A repair would change that
+// order, so it outlasts a reload.
+function neighbourOf(one, step) {
+  if (!carded.length) {
+    const names = withStorage(() => JSON.parse(sessionStorage.getItem(ORDER_KEY))) ?? [];
+    const byName = new Map(shots.map((other) => [other.name, other]));
+    carded = names.map((name) => byName.get(name)).filter(Boolean);
+    if (carded.length !== shots.length) sortShots();
+  }
+  return carded.at((carded.indexOf(one) + step) % carded.length);
+}
 
 function showOverview() {
   document.title = "Moving objects";
@@ -114,13 +136,18 @@ function showOverview() {
   const some = shots.filter((one) => one.objects.length).length;
   const doubtful = shots.filter((one) => one.status === "doubtful").length;
   const uncertain = shots.filter((one) => openContacts(one).length).length;
+  const totals = [
+    some < shots.length && `${shots.length - some} without a result`,
+    `${some} with objects`,
+    doubtful && `${doubtful} doubtful`,
+    uncertain && `${uncertain} with uncertain ids`,
+  ];
   $("#totals").textContent =
-    `${counted(shots.length, "clip")}: ${some} with objects, ${doubtful} doubtful, ${uncertain} with uncertain ids`;
+    `${counted(shots.length, "clip")}: ${totals.filter(Boolean).join(", ")}`;
   $("#where-masks").hidden = shots.every((one) => one.no_masks);
   $("#about-paths").hidden = !shots.some((one) => one.paths);
   setCommand($("#export-all"), exportCommand("csv"));
-  const concerns = new Map(shots.map((one) => [one, concernOf(one)]));
-  carded = shots.toSorted((a, b) => concerns.get(b) - concerns.get(a));
+  sortShots();
   $("#cards").replaceChildren(...carded.map(card));
   filterCards();
 }

@@ -28,7 +28,7 @@ function render() {
   const contact = followStops();
   const objects = objectsAt(shot, frame);
   const name = shot.frames[frame];
-  describeContact(contact);
+  describeStop(visited);
   const chosen = chosenIds();
   followChosen(objects);
   place = placeOf($("#zoom").checked && view !== "paths" ? contact?.box : undefined, camera);

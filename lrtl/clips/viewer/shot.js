@@ -114,8 +114,8 @@ function describeShot(index) {
   if (shot.paths) $("#about").append(["", ...describeMarks(shot.paths)].join(", "));
   if (pausesOf(shot).length) $("#about").append(`, ${counted(pausesOf(shot).length, "pause")}`);
   $("#shots").hidden = shots.length < 2 && !damage.length;
-  $("#previous-shot").href = link(shots.at(index - 1));
-  $("#next-shot").href = link(shots[(index + 1) % shots.length]);
+  $("#previous-shot").href = link(neighbourOf(shot, -1));
+  $("#next-shot").href = link(neighbourOf(shot, 1));
   Object.assign($("#remark"), {
     textContent: shot.remark,
     hidden: !shot.remark,

@@ -14,6 +14,10 @@ from lrtl.workflow.inputs.paths import Paths
 
 FOLDER = "results/predicted/{dataset}"
 MAX_NAMED = 10  # damaged videos in a message, and doubtful ones
+LISTS = {  # of videos in `videos.json`
+    "empty": "Warning: no object was found in",
+    "archived": "Videos that have left the dataset keep their earlier rows",
+}
 
 
 @dataclass(frozen=True)
@@ -33,9 +37,10 @@ class Closing:
             lines += [f"Warning: {text}" for text in texts[:MAX_NAMED]]
             if more := len(texts[MAX_NAMED:]):
                 lines.append(f"Warning: {more} more videos are {kind}, and the viewer lists them.")
-        if archived := about.get("archived"):
-            named = ", ".join(archived[:MAX_NAMED]) + ", ..." * bool(archived[MAX_NAMED:])
-            lines.append(f"Videos that have left the dataset keep their earlier rows: {named}")
+        for kind, opening in LISTS.items():
+            if names := about.get(kind):
+                named = ", ".join(names[:MAX_NAMED]) + ", ..." * bool(names[MAX_NAMED:])
+                lines.append(f"{opening}: {named}")
         lines.append(f"To view the results, open {folder / 'index.html'}")
         return "\n".join([*lines, f"{folder / 'objects.csv'} has a row for each object and frame."])
 
