@@ -148,7 +148,7 @@ def test_objects_have_one_colour_and_names_stay_text(visit, pages, tmp_path):
 @pytest.mark.long
 def test_many_clips_start_with_an_overview(visit, pages):
     page = visit(pages[1])
-    assert page.locator(".card h2").all_inner_texts() == ["cam_2", "cam_10", NAME]
+    assert page.locator(".card h2").all_inner_texts() == [NAME, "cam_2", "cam_10"]
     page.wait_for_function("document.querySelectorAll('canvas[data-drawn]').length === 3")
     page.get_by_label("Only with objects").check()
     assert page.locator(".card:visible").count() == 2
