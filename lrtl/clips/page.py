@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from lrtl.clips.shot_data.contacts import MAX_APART_FRAMES, MAX_GAP, MIN_GAP
+from lrtl.clips.distances import MAX_APART_FRAMES, MAX_GAP, MIN_GAP
 from lrtl.figures.overlays import object_colour
 from lrtl.files.images import natural
 from lrtl.files.whole import whole_file

@@ -9,12 +9,10 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from lrtl.clips.distances import MIN_GAP
 from lrtl.clips.shot_data.measures import Changes, box_gaps
 
 MAX_SEARCH = 250  # frames before and after a contact in which its objects may part
-MIN_GAP = 0.25  # between two objects that are apart, as a fraction of the smaller one's length
-MAX_APART_FRAMES = 5  # in which two ids may be apart and still be joined, as when one takes over
-MAX_GAP = 0.2  # between the boxes of two parts of one object, as a fraction of their longest side
 
 
 class Contact(NamedTuple):

@@ -8,7 +8,8 @@ from typing import Any
 
 import numpy as np
 
-from lrtl.clips.shot_data.contacts import MAX_SEARCH, MIN_GAP
+from lrtl.clips.distances import MIN_GAP
+from lrtl.clips.shot_data.contacts import MAX_SEARCH
 from lrtl.clips.shot_data.measures import box_gaps
 
 

@@ -15,8 +15,8 @@ from zipfile import ZipFile
 import numpy as np
 
 from lrtl.clips.clip_masks import ARCHIVE
+from lrtl.clips.distances import MAX_APART_FRAMES, MAX_GAP
 from lrtl.clips.records import read_json
-from lrtl.clips.shot_data.contacts import MAX_APART_FRAMES, MAX_GAP
 from lrtl.clips.shot_data.conversion import listed_id_range, sums_before_repair
 from lrtl.clips.shot_data.edits import EditedMasks
 from lrtl.clips.shot_data.manifest import ARCHIVE_ROLE, Repair
