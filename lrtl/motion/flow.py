@@ -21,13 +21,7 @@ from lrtl.files.sources import checked_sha256
 from lrtl.motion.excerpts import describe, first_frames, stored_frames
 from lrtl.motion.half_precision import choose_precision, fill_store, start_compute
 from lrtl.motion.parts import Part
-from lrtl.motion.precision_check import (
-    FLOW_LIMITS,
-    LAST_BITS,
-    Comparison,
-    flow_figures,
-    moving_frame,
-)
+from lrtl.motion.precision_check import LAST_BITS, Comparison, compare_flows, moving_frame
 from lrtl.motion.repeats import refuse_repeats
 from lrtl.motion.store import FlowStore
 from lrtl.motion.workers import Workers, open_workers
@@ -83,7 +77,7 @@ def estimate_flow(
     input_size = size if source is frames else source.size
     network = replace(config, size=input_size)
     compute = start_compute(ESTIMATORS[config.estimator].precisions)
-    compare = partial(_compare_precisions, frames, source, network, size)
+    compare = partial(compare_precisions, frames, source, network, size)
     chosen = choose_precision(config.precision, compute, compare)
     made_by = {
         "estimator": config.estimator,
@@ -201,7 +195,7 @@ def _estimate(
                 del encodings[frame]
 
 
-def _compare_precisions(
+def compare_precisions(
     frames: Sequence, source: Sequence, config: FlowConfig, size: tuple[int, int], compute: Compute
 ) -> Comparison:
     """Compare float16 with float32 on a moving pair at the largest gap, in px of `size`."""
@@ -214,9 +208,7 @@ def _compare_precisions(
         (flow,) = estimator.flow(*([estimator.encode(image, factor)] for image in images))
         return reduce_flow(flow, size)
 
-    exact = estimate("float32")
-    half = flow_figures(estimate("float16"), exact)
-    return Comparison(half, flow_figures(estimate("float32", LAST_BITS), exact), FLOW_LIMITS)
+    return compare_flows(estimate("float16"), estimate("float32"), estimate("float32", LAST_BITS))
 
 
 def _split(items: list, length: int) -> list[list]:

@@ -19,13 +19,7 @@ from lrtl.motion.grids import query_grid
 from lrtl.motion.half_precision import choose_precision, fill_store, start_compute
 from lrtl.motion.own_tracker import OwnTracker
 from lrtl.motion.parts import Part
-from lrtl.motion.precision_check import (
-    LAST_BITS,
-    TRACK_LIMITS,
-    Comparison,
-    moving_frame,
-    track_figures,
-)
+from lrtl.motion.precision_check import LAST_BITS, Comparison, compare_tracks, moving_frame
 from lrtl.motion.repeats import refuse_repeats, without_repeats
 from lrtl.motion.shared import share_tracks
 from lrtl.motion.store import TrackStore
@@ -150,5 +144,5 @@ def _compare_precisions(tracker: LearnedTracker, source: Path, config: TracksCon
         return np.delete(positions, frame - first, 0), np.delete(visible, frame - first, 0)
 
     exact = track("float32", points)
-    itself = track_figures(track("float32", LAST_BITS * points), exact)
-    return Comparison(track_figures(track("float16", points), exact), itself, TRACK_LIMITS)
+    nudged = track("float32", LAST_BITS * points)
+    return compare_tracks(track("float16", points), exact, nudged)

@@ -14,7 +14,7 @@ from lrtl.files.images import resize_frame
 from lrtl.machine import precision as machine
 from lrtl.motion.estimators.raft import Raft, RaftFlow
 from lrtl.motion.flow import estimate_flow
-from lrtl.motion.precision_check import moving_frame
+from lrtl.motion.precision_check import compare_flows, compare_tracks, moving_frame
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.settings.methods import ALL_PRECISIONS, TRACKERS
@@ -223,6 +223,28 @@ def test_an_unfinished_store_that_states_auto_is_begun_again(flow, monkeypatch):
     about.write_text(json.dumps(stated))
     monkeypatch.setattr(machine, "has_fast_bfloat16", lambda: False)
     assert_same_bytes(flow("auto"), flow("float32"))
+
+
+@pytest.mark.parametrize(("amplified", "agrees"), [(0.01, True), (1e-6, False)])
+def test_an_error_of_flow_is_allowed_only_where_float32_is_unstable(amplified, agrees):
+    half, exact, nudged = np.zeros((3, 2, 100, 100), np.float32)
+    half[0, :10, :20] = 20
+    nudged[1, :10, :20] = amplified
+    nudged[1, 50:] = 0.01
+    assert compare_flows(half, exact, nudged).agrees == agrees
+
+
+@pytest.mark.parametrize(("planted", "agrees"), [(0, True), (0.02, False)])
+@pytest.mark.parametrize("same_tracks", [False, True])
+def test_a_small_object_is_seen_among_chaotic_tracks(planted, agrees, same_tracks):
+    rng, count = np.random.default_rng(0), 2000
+    half, exact, nudged = rng.normal(0, 0.5, (3, 10, 2, count))
+    lost = rng.permutation(count)[:200].reshape(2, -1)
+    half[..., lost[0]] += 30
+    nudged[..., lost[0 if same_tracks else 1]] -= 30
+    half[..., : round(planted * count)] += 10
+    visible = np.ones((10, count), bool)
+    assert compare_tracks(*((one, visible) for one in (half, exact, nudged))).agrees == agrees
 
 
 @pytest.mark.parametrize("moves_from", [3, 20, 33])
