@@ -12,7 +12,7 @@ REMEDY = "give occluded points a position too: the tracker's estimate, or else t
 MIN_JUMP = 0.03  # of the frame's longer side, by which a jump exceeds twice the other steps
 MIN_TRACKS = 3  # that meet in one position, which then is no accident
 MIN_FRACTION = 0.2  # of the occluded points or jumping tracks, above a tracker's stray errors
-CHECKED_FRAMES = 8  # query frames of a finished store
+CHECKED_FRAMES = 3  # query frames of a finished store, at least
 
 
 def check_positions(

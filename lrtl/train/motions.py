@@ -7,6 +7,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.on_demand import OnDemand
 from lrtl.files.store import Store
 from lrtl.motion.excerpts import first_frames
+from lrtl.motion.placeholders import check_store
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.excerpts import Excerpts, training_excerpts
 from lrtl.settings.stages import NetworkConfig, SamplesConfig
@@ -33,6 +34,8 @@ def open_motions(
             "`lrtl features` for each sequence"
         )
     followed = [TrackStore.open(path) for path in tracks] if tracks else [None] * len(flow)
+    for store in filter(None, followed):
+        check_store(store)
     if len(targets) % len(flow):
         raise ValueError(
             f"{len(targets)} --targets for {len(flow)} sequences; pass the same number for each"
