@@ -17,7 +17,7 @@ import json
 import shutil
 import tempfile
 import warnings
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import ExitStack, contextmanager, suppress
 from itertools import batched
 from math import prod
@@ -41,6 +41,7 @@ NO_INDEX = -1  # fills counts and indices, which `_FillValue` would turn into fl
 SHARD_UNITS = 64
 SHARD_BYTES = 128 * 2**20  # the largest shard, uncompressed; it is written from memory
 SMALL = 1024  # bytes; arrays with smaller units are one chunk when finished
+WRITING: Any = {"write_empty_chunks": True}  # so a chunk without a file is one that was lost
 
 
 class NotFiniteError(ValueError):
@@ -122,6 +123,7 @@ class Store:
                 same = [*kinds] == [array["dtype"] for array in layout.values()]
                 wanted = _with_precision_of(store.attributes, attributes, precision)
                 if same and same_store(store.attributes, wanted):
+                    store._forget_lost()
                     return store
                 print(f"{partial} has other settings; starting again")
             except LaterFormatError:
@@ -145,6 +147,19 @@ class Store:
             return partial_store()
         except (FileNotFoundError, KeyError) as error:
             raise _removed(path) from error
+
+    def _forget_lost(self) -> None:
+        """Have the units computed again that have lost a chunk, as to a purge, or a power cut."""
+        if lost := self._lost_units(lambda path: path.exists() and is_intact(path.read_bytes())):
+            print(f"{self.path}.partial: {len(lost)} missing or damaged parts are computed again")
+        for unit in lost:
+            self._done[unit] = False
+
+    def _lost_units(self, is_there: Callable[[Path], bool]) -> list[tuple[int, ...]]:
+        """List the units of a partial store that are done, and lack a chunk of some array."""
+        arrays = [*map(self._array, self._layout)]
+        units = map(tuple, np.argwhere(self._done).tolist())
+        return [u for u in units if not all(is_there(_chunk_path(one, u)) for one in arrays)]
 
     def coordinates(self) -> dict[str, np.ndarray]:
         """Values along dimensions, by their names, that a finished store has too."""
@@ -172,7 +187,7 @@ class Store:
         try:
             done = array_of(self._group, "done")  # opened anew, to notice a removed store
             for name, values in arrays.items():
-                self._array(name)[unit] = values
+                self._array(name).with_config(WRITING)[unit] = values
             done[unit] = True
         except (FileNotFoundError, KeyError) as error:
             raise _removed(self.path) from error
@@ -205,6 +220,8 @@ class Store:
         for name, values in self.coordinates().items():
             array = {"dtype": values.dtype.name, "shape": values.shape, "dimensions": [name]}
             _create(group, name, array, values.shape)[:] = values
+        if self._lost_units(Path.exists):  # they were read as empty
+            raise ValueError(f"files of {self.path}.partial were deleted meanwhile; run again")
         with warnings.catch_warnings(action="ignore", category=UserWarning):  # not in Zarr 3 itself
             zarr.consolidate_metadata(group.store)
         write_sums(whole)
@@ -236,7 +253,7 @@ class Store:
                 _write_chunk(target, (*first, number), shard_of(chunks, length))
 
     def _encoded(self, name: str, unit: tuple[int, ...]) -> bytes:
-        """Read a chunk of the partial store as it is on disk. An empty one has no file there."""
+        """Read a chunk of the partial store as it is on disk. A unit that is not done has none."""
         path = _chunk_path(self._array(name), unit)
         if path.exists() and is_intact(chunk := path.read_bytes()):
             return chunk
@@ -335,7 +352,7 @@ def _create(group, name, array: dict, chunks: tuple, shards: tuple | None = None
         fill_value=_fill_value(array),
         dimension_names=array["dimensions"],
         attributes=array.get("attributes"),
-        config={"write_empty_chunks": True},
+        config=WRITING,
     )
 
 

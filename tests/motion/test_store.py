@@ -344,3 +344,36 @@ def test_copied_chunks_give_the_shards_that_zarr_writes(tmp_path, monkeypatch):
     for shard in ("c/0/0/0/0/0", "c/0/1/0/0/0"):
         expected = (tmp_path / "theirs" / shard).read_bytes()
         assert (tmp_path / "ours.zarr/flow" / shard).read_bytes() == expected
+
+
+def unfinished_tracks(path):
+    """Begin three frames. No point of the last is visible, so that chunk equals the fill value."""
+    store = TrackStore.build(path, 3, 2, 600, {"tracker": "test"})
+    for frame in (frame for frame in range(3) if not store.is_done(frame)):
+        positions, visible = np.full((2, 2, 600), frame + 1.0), np.full((2, 600), frame < 2)
+        store.write(frame, positions, visible, np.arange(2), 0)
+    return store
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("array", "content"), [("steps", None), ("visibility", None), ("count", b""), ("query", b"bad")]
+)
+def test_only_the_unit_of_a_lost_chunk_is_computed_again(tmp_path, array, content):
+    unfinished_tracks(path := tmp_path / "tracks.zarr")
+    chunks = (tmp_path / f"tracks.zarr.partial/{array}/c").rglob("*")
+    chunk = sorted(one for one in chunks if one.is_file())[1]
+    chunk.unlink() if content is None else chunk.write_bytes(content)
+    store = TrackStore.build(path, 3, 2, 600, {"tracker": "test"})
+    assert [*map(store.is_done, range(3))] == [True, False, True]
+
+
+@pytest.mark.long
+def test_a_chunk_that_is_lost_during_a_job_does_not_reach_the_finished_store(tmp_path):
+    store = unfinished_tracks(path := tmp_path / "tracks.zarr")
+    (tmp_path / "tracks.zarr.partial/query/c/1/0/0").unlink()
+    with pytest.raises(ValueError, match="run again"):
+        store.finish()
+    assert not path.exists()
+    unfinished_tracks(path).finish()
+    assert (TrackStore.open(path).read(1)[0] == 2).all()
