@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 
 from lrtl.files.images import write_mask
-from lrtl.settings.joint import SET, for_sequence
+from lrtl.workflow.joint.jobs import SET, for_sequence
 from tests.conftest import command_line
 
 KILLED = "#!/usr/bin/env bash\necho begun $1\nkill -KILL $$\n"  # in the place of `lrtl`

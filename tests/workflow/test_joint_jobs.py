@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 from lrtl.datasets import demo
 from lrtl.files.digests import digest_of
 from lrtl.workflow.cache.records import read_record
-from lrtl.workflow.inputs.joint import PerSequence
 from lrtl.workflow.inputs.params import Wildcards
 from lrtl.workflow.jobs import split_words
+from lrtl.workflow.joint.inputs import PerSequence
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 from tests.workflow.projects import add_sequence, lay_out_project

@@ -12,12 +12,10 @@ from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
 from lrtl.datasets.sparse import PART
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.settings.excerpts import GAPS, PATTERN as EXCERPTS
-from lrtl.settings.joint import SET
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
 from lrtl.settings.subcommands import STEPS
 from lrtl.workflow import adapter, local_gpus, local_jobs
 from lrtl.workflow.planning.costs import frame_memory, long_first, time_limit
-from lrtl.workflow.inputs.joint import Joint, PerSequence
 from lrtl.workflow.inputs.learning import LearningCurves
 from lrtl.workflow.planning.notices import print_new_tables, warn_of_collapses
 from lrtl.workflow.inputs.papers import Papers
@@ -25,6 +23,7 @@ from lrtl.workflow.inputs.params import device_flag, each_of, folder_of, given, 
 from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.inputs.tables import TIMED, Tables
 from lrtl.workflow.inputs.teaching import Teaching
+from lrtl.workflow.joint.inputs import Joint, PerSequence, sequence_or_set
 
 # What is imported stays: to look for garbage in it took a third of the time of a small call.
 gc.freeze()
@@ -79,15 +78,6 @@ def cores_per_sequence(job):
     return min(max(share, 1), MAX_THREADS)
 
 
-def cores_per_stage(job):
-    """Give a joint job of a local call a core for each of its sequences, to a limit."""
-    if not (names := joint.members(job)):
-        return cores_per_sequence(job)
-    if workflow.resource_settings.nodes or workflow.remote_exec:
-        return 1
-    return min(len(names), GPU_THREADS if ON_GPU else MAX_THREADS)
-
-
 @cache
 def count_sequences(dataset):
     """Count the sequences of a dataset that a call works on."""
@@ -103,7 +93,7 @@ def stores_named(names, gaps=""):
 
 
 WHOLE = "(?:" + "|".join(map(re.escape, sorted({*SEQUENCES}))) + ")"
-SEQUENCE_OR_SET = f"(?:{PART})?(?:{WHOLE}|{SET.pattern})"
+SEQUENCE_OR_SET = sequence_or_set(WHOLE)
 
 
 wildcard_constraints:
@@ -133,3 +123,7 @@ onsuccess:
     adapter.on_success(workflow)
     print_new_tables(STARTED, workflow.dag_settings.targets)
     warn_of_collapses(adapter.jobs_of(workflow))
+
+
+onerror:
+    adapter.on_error(workflow)

@@ -1,12 +1,13 @@
 # A network -> soft components -> the foreground -> objects. Whoever proposes components joins here.
 from lrtl.settings.steps import may_read_flow
+from lrtl.workflow.joint.processes import Processes
 
 merge_gpu = lambda wildcards: int(ON_GPU and paths.merges_by_network(wildcards))
 merge_reads_flow = lambda job: may_read_flow(
     paths.settings(job)["merge"], bool(paths.prior(job))
 )
 component_inputs = PerSequence(
-    joint.members,
+    joint.members_of("components"),
     sequence="results/datasets/{dataset}/{sequence}",
     backbone_weights=paths.weights("network"),
     features=paths.features("results/features/{dataset}/{sequence}/{features}.zarr"),
@@ -17,7 +18,7 @@ component_inputs = PerSequence(
     masks=paths.refined("results/objects/{dataset}/{refines}/seed{seed}/{sequence}"),
 )
 merge_inputs = PerSequence(
-    joint.members,
+    joint.members_of("merge"),
     components=paths.every(
         "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr"
     ),
@@ -38,7 +39,7 @@ merge_inputs = PerSequence(
     ),
 )
 object_inputs = PerSequence(
-    joint.members,
+    joint.members_of("objects"),
     sequence="results/datasets/{dataset}/{sequence}",
     masks="results/masks/{dataset}/{experiment}/seed{seed}/{sequence}",
     tracks=paths.every("results/tracks/{dataset}/{sequence}/{tracks}.zarr"),
@@ -46,6 +47,22 @@ object_inputs = PerSequence(
         "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr",
         needed=paths.tells_apart,
     ),
+)
+processes = partial(Processes, joint, most=GPU_THREADS if ON_GPU else MAX_THREADS)
+component_processes = processes(
+    "components",
+    alone=cores_per_sequence,
+    megabytes=lambda _job, _input, attempt: attempt * (8000 if ON_GPU else 2000),
+    gpu=lambda _job: gpu_of("components"),
+)
+merge_processes = processes(
+    "merge",
+    alone=cores_per_sequence,
+    megabytes=frame_memory(4000 if ON_GPU else 2000),
+    gpu=merge_gpu,
+)
+object_processes = processes(
+    "objects", alone=lambda _job: 1, megabytes=frame_memory(2000), gpu=lambda _job: 0
 )
 all_masks = paths.every("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}")
 all_components = paths.every(
@@ -70,10 +87,10 @@ rule components:
         sequence=SEQUENCE_OR_SET,
     conda:
         "../../envs/lrtl.yaml"
-    threads: cores_per_stage
+    threads: component_processes.threads
     resources:
         gpu=gpu_of("components"),
-        mem_mb=memory(8000 if ON_GPU else 2000),
+        mem_mb=component_processes.memory,
         runtime=time_limit("components", paths.adapt),
     params:
         device=device_flag,
@@ -112,10 +129,10 @@ rule merge:
         sequence=SEQUENCE_OR_SET,
     conda:
         "../../envs/lrtl.yaml"
-    threads: cores_per_stage
+    threads: merge_processes.threads
     resources:
         gpu=merge_gpu,
-        mem_mb=frame_memory(4000 if ON_GPU else 2000),
+        mem_mb=merge_processes.memory,
         runtime=time_limit("merge", paths.flags("merge"), merge_gpu),
     params:
         device=device_flag,
@@ -195,9 +212,9 @@ rule objects:
         sequence=SEQUENCE_OR_SET,
     conda:
         "../../envs/lrtl.yaml"
-    threads: lambda wildcards: cores_per_stage(wildcards) if joint.members(wildcards) else 1
+    threads: object_processes.threads
     resources:
-        mem_mb=frame_memory(2000),
+        mem_mb=object_processes.memory,
         runtime=time_limit("objects"),
     params:
         settings=paths.flags("objects"),

@@ -1,4 +1,4 @@
-"""Make Snakemake follow the cache. Only this package and `quoting` use its internals.
+"""Make Snakemake follow the cache. Only this package and `quoting` replace its internals.
 
 `choice` and `graph` wrap its graph of jobs, `on_node` does so on a cluster's node, and `cluster`
 wraps its executor for Slurm. A `node` is one of Snakemake's jobs, and a `job` is one of
@@ -23,7 +23,7 @@ from lrtl.workflow.invocation import Call
 from lrtl.workflow.jobs import Job
 
 WORKFLOW_INTERNALS = (
-    *("_prepare_dag", "_build_dag", "dag_settings", "is_main_process"),
+    *("_build_dag", "dag_settings", "execution_settings", "is_main_process"),
     *("scheduling_settings", "remote_execution_settings", "deployment_settings"),
     *("resource_settings.max_threads", "global_resources"),
     *("config_settings.configfiles", "config_settings.config_args"),
@@ -46,7 +46,6 @@ def attach(workflow: Any, config: dict[str, Any]) -> None:
     check_version(warns=workflow.is_main_process)
     workflow.lrtl_adapter = adapter = Adapter(workflow, config)
     quoting.install()
-    wrap(workflow, "_prepare_dag", adapter.prepare_dag)
     wrap(workflow, "_build_dag", adapter.build_dag)
 
 
@@ -66,8 +65,14 @@ def on_success(workflow: Any) -> None:
         raise unsupported("has finished jobs without lrtl recording them")
     warn_of_imports(jobs_of(workflow))
     if not submits_only:
-        workflow.lrtl_adapter.remove_markers()
+        workflow.lrtl_adapter.end()
         say_closing(workflow.dag)
+
+
+def on_error(workflow: Any) -> None:
+    """Tidy up after a failure, unless jobs may be left on a cluster. `onerror` calls this."""
+    if workflow.is_main_process and not workflow.non_local_exec:
+        workflow.lrtl_adapter.end()
 
 
 def count_local_jobs(workflow: Any) -> int:

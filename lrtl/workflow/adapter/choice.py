@@ -9,19 +9,13 @@ from snakemake.exceptions import WorkflowError
 from snakemake.io import IOFile
 
 from lrtl.files.formats import LaterFormatError
-from lrtl.workflow.adapter.nodes import (
-    describe_nodes,
-    hidden,
-    is_cached,
-    is_on_disk,
-    is_part,
-    wait_for,
-)
+from lrtl.workflow.adapter.nodes import describe_nodes, hidden, is_cached, is_on_disk, is_part
 from lrtl.workflow.cache.actions import Cache
 from lrtl.workflow.cache.adoption import LastRun
 from lrtl.workflow.cache.verdicts import Verdict, Verdicts
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.joint_jobs import divide, is_joint, restricted
+from lrtl.workflow.joint.jobs import divide
+from lrtl.workflow.joint.nodes import JointNodes
 from lrtl.workflow.slurm.requests import SUBMITTED_WITH
 
 
@@ -33,7 +27,7 @@ class Choice:
         self.described: dict[Any, Job] = {}  # the nodes of lrtl's own rules
         # Those with local outputs. A part has its store's job, and a joint job its sequences'.
         self.cached: dict[Any, list[Job]] = {}
-        self.joined: dict[Any, Any] = {}  # nodes of one sequence, and the joint ones that make it
+        self.joint = JointNodes(workflow)
         self.cache = Cache(Verdicts([]))
         self.forced_by_user: set[Any] = set()  # files; Snakemake adds those of interrupted jobs
         self.has_judged = False
@@ -59,10 +53,8 @@ class Choice:
                 self._plan(wanted, others, running)
             except LaterFormatError as error:
                 raise WorkflowError(str(error)) from None
-            idle = {n for n in self.cached if not self._planned(n)}
-            for single in self.joined.keys() - idle:
-                wait_for(dag, self.joined[single], single)
-            idle |= self.joined.keys()
+            self.joint.take_over(self.cache.planned)
+            idle = {n for n in self.cached if not self._planned(n)} | self.joint.joined.keys()
             with hidden(dag, {node for node in idle if not dag.finished(node)}):
                 await update(**options)
             found = {node for node in others if dag.needrun(node)}
@@ -70,17 +62,32 @@ class Choice:
                 break
             running |= found
         verdicts.changing &= {str(file) for node in found for file in node.output}
+        for node in filter(dag.needrun, self.joint.whole):
+            self.joint.narrow(node, self._planned(node))
         self.has_judged = True
 
     def with_resources(self, node: Any) -> Job:
-        """Describe a job with what it asks for, and a joint one with the work that is left."""
+        """Describe a job with what it asks for, and with the work that is left."""
         job = self.described[node]._replace(resources=dict(node.resources.items()))
         if group := self.dag.get_job_group(node):
             job = job._replace(resources={**job.resources, SUBMITTED_WITH: group.jobid})
-        return restricted(job, self._planned(node) or divide(job)) if is_joint(job) else job
+        return self.joint.for_plan(node, job)
+
+    def paths_used(self) -> set[str]:
+        """Collect the inputs and outputs of all jobs that the targets depend on."""
+        declared = {str(file) for node in self.dag.jobs for file in (*node.input, *node.output)}
+        return declared | self.cache.verdicts.producers.keys()
+
+    def paths_written(self) -> set[str]:
+        """Collect the outputs that this call computes or restores."""
+        nodes = [*self.dag.needrun_jobs()]
+        jobs = [*(job for node in nodes for job in self._planned(node)), *self.cache.restorable()]
+        declared = {str(file) for node in nodes for file in node.output}
+        return declared | {path for job in jobs for path in job.outputs}
 
     def _read_dag(self) -> Verdicts:
         """Set up the cache for Snakemake's jobs."""
+        self.joint.widen()
         in_order = (node for level in self.dag.toposorted() for node in level)
         self.described = describe_nodes(self.workflow, in_order)
         # The job that finishes a store comes after its parts.
@@ -91,17 +98,14 @@ class Choice:
             for node, job in self.described.items()
             if job.outputs and job.name in divided
         }
-        joint = {n: jobs for n, jobs in self.cached.items() if is_joint(self.described[n])}
-        maker_of = {job.name: node for node, jobs in joint.items() for job in jobs}
-        singles = {n: jobs[0].name for n, jobs in self.cached.items() if n not in joint}
-        self.joined = {n: maker_of[name] for n, name in singles.items() if name in maker_of}
+        self.joint.find(self.described, self.cached)
         if not self.has_judged:
             self._unforce_interrupted()
         forced = [job.name for n, jobs in self.cached.items() if self._is_forced(n) for job in jobs]
         triggers = {trigger.name for trigger in self.workflow.rerun_triggers}
         jobs = (job for own in self.cached.values() for job in own)
         verdicts = Verdicts(jobs, forced, self._last_run, "PARAMS" not in triggers)
-        self.cache = Cache(verdicts, joint.values())
+        self.cache = Cache(verdicts)
         return verdicts
 
     def _unforce_interrupted(self) -> None:
@@ -113,7 +117,7 @@ class Choice:
         """
         for node in self.cached:
             job = self.described[node]
-            if job.step.is_source or job.step.is_expensive or is_joint(job):
+            if job.step.is_source or job.step.is_expensive or node in self.joint:
                 self.dag.forcefiles -= {*node.output} - self.forced_by_user
 
     def _plan(self, wanted: set[str], others: list[Any], running: set[Any]) -> None:
@@ -140,7 +144,7 @@ class Choice:
         reason = self.dag.reason(node)
         reason.missing_output.update(f for f in node.output if not os.path.exists(f))
         reason.updated_input_run.update(f for f in node.input if f in verdict.waits_for)
-        if is_joint(self.described[node]):
+        if node in self.joint:
             if verdict.reasons or not reason:
                 reason.params_changed = _Reasons(verdict.reasons or ["a sequence is unfinished"])
         elif is_on_disk(node) and not (verdict.waits_for or self._is_part(node)):

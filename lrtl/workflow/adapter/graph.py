@@ -10,13 +10,16 @@ turns Snakemake's jobs into data, and wraps these methods of its DAG:
 - `register_running` and `finish` come before and after each job, also on a cluster's nodes.
 - `clean` is `--delete-all-output`.
 - `check_output_mtime` fails a job that has an input dated in the future.
+
+It also wraps `_handle_error` of the scheduler, which comes after each job that has failed.
 """
 
 import gc
 import logging
 import math
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Generator, Iterable
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -31,18 +34,16 @@ from lrtl.workflow.adapter import on_node
 from lrtl.workflow.adapter.choice import Choice
 from lrtl.workflow.adapter.cluster import SlurmCall
 from lrtl.workflow.adapter.internals import as_workflow_error, require, unsupported, wrap, writes
-from lrtl.workflow.adapter.nodes import (
-    describe_nodes,
-    markers_read_by,
-    members,
-)
+from lrtl.workflow.adapter.nodes import describe_nodes, members
 from lrtl.workflow.cache.actions import remove_records
-from lrtl.workflow.cache.edited_rules import expensive_among, refuse_deleting
+from lrtl.workflow.cache.edited_rules import edited_within, expensive_among, refuse_deleting
 from lrtl.workflow.cache.imported_motion import refuse_refuted, warn_before_training
+from lrtl.workflow.cache.other_calls import PathLock
 from lrtl.workflow.cache.replacing import keep_copy, remove
 from lrtl.workflow.call import POSTPONED, before_jobs, settings_used
 from lrtl.workflow.invocation import Call
-from lrtl.workflow.joint_jobs import is_joint
+from lrtl.workflow.joint.jobs import divide
+from lrtl.workflow.joint.nodes import make_markers
 from lrtl.workflow.local_gpus import gpu_jobs, grant_cards
 from lrtl.workflow.planning.notices import print_new_tables
 from lrtl.workflow.slurm.queued import cancel_left_jobs
@@ -53,10 +54,13 @@ DAG_INTERNALS = (
     *WRAPPED,
     *("check_output_mtime", "toposorted", "update_jobids", "reason", "needrun", "finished"),
     *("_dependencies", "depending", "_finished", "_needrun", "_ready_jobs", "_running", "_reason"),
-    *("_len", "forcerules", "forcefiles", "targetrules", "targetfiles"),
+    *("_len", "_n_until_ready", "update_ready"),
+    *("forcerules", "forcefiles", "targetrules", "targetfiles"),
     *("workflow.persistence.metadata", "workflow.persistence.cleanup"),
+    "workflow.persistence.cleanup_metadata",
     "workflow.dag_settings.force_incomplete",
 )
+SCHEDULER_INTERNALS = ("_handle_error", "failed", "keepgoing", "running")
 DEFAULT_RATE = (100, 1)  # jobs, seconds
 
 logger = logging.getLogger(__name__)
@@ -69,26 +73,22 @@ class Adapter(Choice):
         super().__init__(workflow)
         self.submission = Submission(workflow, config)
         self.slurm = SlurmCall(workflow)
-        self.running: set[Any] = set()
+        self.lock = PathLock()
+        self.running: set[Any] = set()  # and those that have failed
         self.stated: dict[Keys, Any] = {}  # the user's own settings
         self.written: dict[Keys, Any] = {}  # those, without any presets that they stand for
         self.has_begun = self.is_draining = False
-
-    def prepare_dag(self, prepare: Callable[..., None], *arguments: Any, **options: Any) -> None:
-        """Resume interrupted jobs, and decode a job's wildcards."""
-        settings = self.workflow.dag_settings
-        settings.force_incomplete = True  # as by --rerun-incomplete; see `_unforce_interrupted`
-        if not self.workflow.is_main_process:
-            settings.target_jobs = quoting.decode_targets(settings.target_jobs)
-        _lift_default_rate(self.workflow.scheduling_settings)
-        prepare(*arguments, **options)
 
     def build_dag(self, build: Callable[[], None]) -> None:
         """Wrap the DAG, and build it."""
         dag = self.dag
         require(dag, DAG_INTERNALS)
+        settings = self.workflow.dag_settings
+        settings.force_incomplete = True  # as by --rerun-incomplete; see `_unforce_interrupted`
+        _lift_default_rate(self.workflow.scheduling_settings)
         wrap(dag, "check_output_mtime", self.check_output_mtime)
         if not self.workflow.is_main_process:
+            settings.target_jobs = quoting.decode_targets(settings.target_jobs)
             on_node.build_given(dag, build)
             self.described = describe_nodes(self.workflow, dag.targetjobs)
             return on_node.prepare(self.workflow, self.described)
@@ -100,7 +100,8 @@ class Adapter(Choice):
                 cancel_left_jobs()  # they would change the outputs that are judged next
         gc.disable()  # the graph stays, so looking for garbage in it only takes time
         try:
-            build()
+            with self._locking():
+                build()
         except InputFunctionException as error:  # a user's mistake needs no traceback
             names = f"{LayoutError.__name__}|{TargetError.__name__}"
             if said := re.search(rf"(?s)(?:{names}): (.*)\nWildcards:", str(error)):
@@ -111,6 +112,17 @@ class Adapter(Choice):
             gc.enable()
         if not self.has_judged:
             raise unsupported("has bypassed lrtl's choice of jobs")
+
+    @contextmanager
+    def _locking(self) -> Generator[None]:
+        """Lock the paths of the plan that the block makes."""
+        if not (writes(self.workflow) and self.workflow.execution_settings.lock):
+            yield
+            return
+        with self.lock.others() as others:
+            yield
+            with as_workflow_error():
+                self.lock.take(self.paths_used(), self.paths_written(), others)
 
     async def check_output_mtime(self, check: Callable[..., Any], node: Any, outputs: Any) -> None:
         """Compare dates only for the rules of users. Dates decide nothing for those of lrtl."""
@@ -137,14 +149,17 @@ class Adapter(Choice):
                 before_jobs(self.call(), jobs, self.cache, [*planned.values()], overridden)
                 if writes(self.workflow) and workflow.non_local_exec:
                     quoting.check_executor(workflow)
-                    self.submission.share(self.described[node] for node in self.cached)
+                    self.submission.share(j for n in self.cached for j in divide(self.described[n]))
         if writes(self.workflow):
             self._forget_replaced(self.cached)
             self.cache.settle()
+            if not self.has_begun:
+                self._keep_temporary()
             with as_workflow_error():
                 verdicts = self.cache.verdicts
                 refuse_refuted(job for job in verdicts.jobs.values() if verdicts.of(job).record)
             if not self.has_begun and not any(map(dag.needrun, dag.jobs)):  # no `onsuccess` follows
+                self.lock.release()
                 say_closing(dag)
                 print_new_tables(math.inf, self.workflow.dag_settings.targets)
         self.has_begun = True
@@ -154,30 +169,60 @@ class Adapter(Choice):
         if not self.has_begun:
             raise unsupported("has bypassed lrtl's choice of jobs")
         self.slurm.follow()  # `--no-hooks` leaves out `on_start`
+        scheduler = self.workflow.scheduler
+        if writes(self.workflow) and "_handle_error" not in vars(scheduler):
+            require(scheduler, SCHEDULER_INTERNALS)
+            wrap(scheduler, "_handle_error", self.handle_error)
         for node in members(self.dag, batch) if writes(self.workflow) else ():
             self.running.add(node)
-            for home in self._unguarded(node):
-                keep_copy(home)
-            for marker in markers_read_by(node):  # their jobs may not have had to run
-                Path(marker).mkdir(parents=True, exist_ok=True)
-            if node in self.cached:
-                self._start(node)
+            self._start(node)
         register(batch)
 
     def _start(self, node: Any) -> None:
-        if not is_joint(self.described[node]):
+        edited = [] if node in self.cached else edited_within(map(str, node.output))
+        for home in {*self._unguarded(node), *edited}:
+            keep_copy(home)
+        make_markers(node)
+        if node in self.joint:
+            self.joint.start(node, self.cache)
+        elif node in self.cached:
             (job,) = self.cached[node]
             self.cache.start(job)
-            return warn_before_training(job, self.cache.verdicts.producers)
-        self.cache.start_joint(self.cached[node])
-        for single, joint in self.joined.items():
-            if joint is node:  # Snakemake may have found it incomplete
-                self.workflow.persistence.cleanup(single)
+            if self._is_part(node):  # its declared output is only a mark
+                remove(job.home)
+            warn_before_training(job, self.cache.verdicts.producers)
 
-    def remove_markers(self) -> None:
-        """Leave only the folders of sequences among the results."""
-        for job in filter(is_joint, self.described.values()):
-            remove(Path(job.name))
+    def _keep_temporary(self) -> None:
+        """Keep the finished outputs that an edited rule has since declared `temp`."""
+        dag = self.dag
+        for node in dag.jobs:
+            if node.temp_output and any(map(dag.needrun, dag.depending[node])):
+                if node in self.cached and not self._is_part(node):
+                    for job in self.cached[node]:
+                        self.cache.keep(job)
+                elif not dag.needrun(node):
+                    for home in expensive_among(map(str, node.temp_output)):
+                        keep_copy(home)
+
+    def handle_error(self, handle: Callable[..., None], batch: Any, **options: Any) -> None:
+        """After a job's last attempt, record the sequences that it has made, and go on."""
+        handle(batch, **options)
+        scheduler = self.workflow.scheduler
+        if batch not in scheduler.failed:
+            return
+        failed = members(self.dag, [batch])
+        made = [job for node in failed if node in self.joint for job in self.joint.made_by(node)]
+        if [outdated for job in made for outdated in self.cache.finish(job)]:
+            self.is_draining = True
+            self.dag._ready_jobs.clear()
+        if scheduler.keepgoing and self.joint.shares and not self.is_draining:
+            self.joint.go_on(failed, self.running)
+
+    def end(self) -> None:
+        """Remove the markers that no other call needs, and unlock this call's paths."""
+        with self.lock.others() as others:
+            self.joint.remove_markers({path for call in others for path in call.uses})
+        self.lock.release()
 
     def check_announced(self, record: logging.LogRecord) -> bool:
         """Stop if Snakemake logs the start of its first jobs without having registered them."""
@@ -201,7 +246,7 @@ class Adapter(Choice):
                 cache.verdicts.changing -= {*paths}
                 outdated += cache.outdated_among(cache.verdicts.forget(paths))
             elif not self._is_part(node):
-                jobs = self._planned(node) if is_joint(self.described[node]) else self.cached[node]
+                jobs = self.joint.made_by(node) if node in self.joint else self.cached[node]
                 for job in jobs:
                     outdated += cache.finish(job)
         before = set(dag._ready_jobs)
@@ -223,12 +268,8 @@ class Adapter(Choice):
         await clean(**options)
         if options.get("only_temp"):
             return
-        is_dry = options.get("dryrun")
-        joint = (jobs for node, jobs in self.cached.items() if is_joint(self.described[node]))
-        for home in filter(Path.exists, (job.home for jobs in joint for job in jobs)):
-            snakemake_logger.info(f"Would delete {home}" if is_dry else f"Deleting {home}")
-            if not is_dry:
-                remove(home)
+        is_dry = bool(options.get("dryrun"))
+        self.joint.remove_outputs(is_dry)
         for job in () if is_dry else self.cache.verdicts.jobs.values():
             remove_records(job)
 
@@ -249,7 +290,7 @@ class Adapter(Choice):
 
     async def _skip_if_spared(self, ready: Any, finish: Callable[..., Any]) -> None:
         nodes = members(self.dag, [ready])
-        jobs = [job for node in nodes for job in self.cached.get(node, ())]
+        jobs = [j for node in nodes for j in self.joint.shares.get(node, self.cached.get(node, ()))]
         if all(node in self.cached for node in nodes) and all(map(self.cache.is_spared, jobs)):
             self._forget_replaced(nodes)
             for job in jobs:
@@ -275,7 +316,8 @@ class Adapter(Choice):
         dag.forcerules = set()
         for state in (dag._finished, dag._running, dag._reason):
             state.clear()
-        await dag.postprocess()
+        with self._locking():
+            await dag.postprocess()
         dag._len += scheduler.finished_jobs
 
     def _unguarded(self, node: Any) -> list[Path]:

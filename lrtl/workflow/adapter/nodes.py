@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.joint_jobs import STANDS_FOR
+from lrtl.workflow.joint.nodes import paths_read_by
 from lrtl.workflow.rules import describe, own_rules
 
 
@@ -15,26 +15,10 @@ def describe_nodes(workflow: Any, nodes: Iterable[Any]) -> dict[Any, Job]:
     rules = own_rules(workflow.rules)
     workflow.dag.update_jobids()  # a command cannot be formatted without
     return {
-        node: describe(node.rule.name, node.wildcards_dict, command, _read(node), node.output)
+        node: describe(node.rule.name, node.wildcards_dict, call, paths_read_by(node), node.output)
         for node in nodes
-        if node.rule in rules and (command := Command.from_shell(node.shellcmd))
+        if node.rule in rules and (call := Command.from_shell(node.shellcmd))
     }
-
-
-def _read(node: Any) -> list[str]:
-    return [path for file in node.input for path in file.flags.get(STANDS_FOR, [file])]
-
-
-def markers_read_by(node: Any) -> list[str]:
-    """List a node's inputs that are markers of joint jobs."""
-    return [str(file) for file in node.input if STANDS_FOR in file.flags]
-
-
-def wait_for(dag: Any, joint: Any, single: Any) -> None:
-    """Have the readers of one sequence's node wait for the joint node that does its work."""
-    for reader in dag.depending[single]:
-        dag._dependencies[reader][joint].update(joint.output)
-        dag.depending[joint][reader].update(joint.output)
 
 
 def members(dag: Any, batch: Iterable[Any]) -> list[Any]:

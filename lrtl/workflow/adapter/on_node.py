@@ -8,10 +8,10 @@ from lrtl.machine.cores import GPU_REQUIRED
 from lrtl.workflow.adapter.internals import as_workflow_error, wrap, writes
 from lrtl.workflow.adapter.nodes import hidden, is_cached, is_part, members
 from lrtl.workflow.cache.actions import Cache
-from lrtl.workflow.cache.records import record_path
 from lrtl.workflow.cache.verdicts import Verdicts
 from lrtl.workflow.jobs import Job
-from lrtl.workflow.joint_jobs import divide, is_joint
+from lrtl.workflow.joint.jobs import divide
+from lrtl.workflow.joint.nodes import unrecorded
 from lrtl.workflow.slurm.submission import check_submitted, mark_finished
 
 
@@ -30,7 +30,7 @@ def prepare(workflow: Any, described: dict[Any, Job]) -> None:
     """Check that the jobs are the submitted ones, and require any GPU that they asked for."""
     dag = workflow.dag
     with as_workflow_error():
-        check_submitted(job for job in described.values() if job.outputs)
+        check_submitted(one for job in described.values() if job.outputs for one in divide(job))
     if workflow.remote_exec and any(node.resources.get("gpu") for node in dag.targetjobs):
         os.environ[GPU_REQUIRED] = "1"
     if writes(workflow) and workflow.remote_exec and workflow.local_exec:
@@ -40,26 +40,20 @@ def prepare(workflow: Any, described: dict[Any, Job]) -> None:
 def _record(dag: Any, described: dict[Any, Job]) -> None:
     """Have a node record its jobs, so that they count even if Snakemake has been killed."""
     jobs = {
-        node: divide(job)
+        node: job
         for node, job in described.items()
         if is_cached(node, job) and job.step.has_record and not is_part(job)
     }
-    cache = Cache(Verdicts(job for own in jobs.values() for job in own))
-
-    def unrecorded(node: Any) -> list[Job]:
-        """Leave out the current sequences of a joint job."""
-        if not is_joint(described[node]):
-            return jobs[node]
-        return [job for job in jobs[node] if not record_path(job.home).exists()]
+    cache = Cache(Verdicts(job for own in jobs.values() for job in divide(own)))
 
     def register_running(register: Callable[[Any], None], batch: Any) -> None:
         for node in jobs.keys() & batch:
-            for job in unrecorded(node):
+            for job in unrecorded(jobs[node]):
                 cache.hash_inputs(job)
         register(batch)
 
     async def finish(finish: Callable[..., Any], done: Any, **options: Any) -> bool:
-        for job in unrecorded(done) if done in jobs else ():
+        for job in unrecorded(jobs[done]) if done in jobs else ():
             cache.record_on_node(job)
         for node in members(dag, [done]):
             mark_finished(node)

@@ -1,9 +1,10 @@
 """Act on verdicts: choose the jobs to run, restore kept outputs, and record finished jobs."""
 
 import logging
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 import lrtl
 from lrtl.files.code import edited_files
@@ -33,6 +34,7 @@ from lrtl.workflow.cache.records import (
     write_record,
 )
 from lrtl.workflow.cache.replacing import keep_copy, kept_copies, put_back, remove
+from lrtl.workflow.cache.users_files import changed_outputs, is_covered, rescue_from_unfinished
 from lrtl.workflow.cache.verdicts import UNKNOWN, Verdicts, begun_path
 from lrtl.workflow.jobs import Job, source_key
 
@@ -43,33 +45,23 @@ class Cache:
     """The results in the working folder, during one call.
 
     A scheduler calls `needed` and then `settle`. When the inputs of a needed job are ready, it
-    either calls `spare`, or runs the job between `start` and `finish`. For a joint job, it calls
-    `start_joint` in place of `start`.
-
-    Args:
-        verdicts: on the jobs.
-        joint: the jobs of the sequences of each joint job.
+    either calls `spare`, or runs the job between `start` and `finish`.
     """
 
-    def __init__(self, verdicts: Verdicts, joint: Iterable[Sequence[Job]] = ()) -> None:
+    def __init__(self, verdicts: Verdicts) -> None:
         self.verdicts = verdicts
-        self._joint = {job.name: jobs for jobs in joint for job in jobs}
-        self._removed: set[str] = set()  # the outputs that `start_joint` has cleared away
         self.planned: dict[str, Job] = {}
         self._lineages: dict[str, Lineage] = {}  # what each job passes on to its readers
 
     def needed(self, wanted: Iterable[str]) -> dict[str, Job]:
         """Choose the jobs that are forced, or that the wanted paths need. This changes no file."""
         verdicts = self.verdicts
-        self.planned, waiting, joined = {}, [*wanted], set()
+        self.planned, waiting = {}, [*wanted]
+        waiting += [job.name for job in self._upstream_of(waiting) if self._is_left_behind(job)]
 
         def plan(job: Job) -> None:
             self.planned[job.name] = job
             waiting.extend(job.inputs)
-            if job.name not in joined:  # a joint job reads all inputs, and makes what is missing
-                for other in self._joint.get(job.name, ()):
-                    joined.add(other.name)
-                    waiting.extend([other.name, *other.inputs])
 
         for name in verdicts.forced:
             plan(verdicts.jobs[name])
@@ -78,6 +70,26 @@ class Cache:
             if job and job.name not in self.planned and path not in verdicts.of(job).usable:
                 plan(job)
         return self.planned
+
+    def _upstream_of(self, paths: Iterable[str]) -> list[Job]:
+        found, waiting = dict[str, Job](), [*paths]
+        while waiting:
+            if (job := self.verdicts.producers.get(waiting.pop())) and job.name not in found:
+                found[job.name] = job
+                waiting += job.inputs
+        return [*found.values()]
+
+    def _is_left_behind(self, job: Job) -> bool:
+        """Tell whether an earlier call has removed a cheap output, or made it with other settings.
+
+        Its readers may be current all the same. It is made again, so that it agrees with them.
+        """
+        if job.step.is_expensive or job.step.writes_frames or self.verdicts.is_source(job.name):
+            return False
+        if (verdict := self.verdicts.of(job)).record or verdict.altered:
+            return False
+        is_outdated = Path(job.name).exists() and record_path(job.home).exists()
+        return is_outdated or bool((read_json(begun_path(job)) or {}).get("replaces"))
 
     def protect_converted(self) -> None:
         """Raise `ValueError` if a planned job would train over a converted run."""
@@ -95,7 +107,7 @@ class Cache:
     def is_kept(self, job: Job) -> bool:
         """Tell whether a job's output exists, and is worth keeping when it is replaced."""
         is_worth = job.step.is_expensive or self.verdicts.of(job).altered
-        return is_worth and Path(job.name).exists()
+        return Path(job.name).exists() and (is_worth or job.home in changed_outputs(job))
 
     def settle(self) -> None:
         """Restore kept outputs, and bring the records of all current outputs up to date."""
@@ -117,7 +129,8 @@ class Cache:
     def start(self, job: Job) -> None:
         """Keep what a job replaces, and note what it starts from. Repeating this does no harm."""
         verdicts = self.verdicts
-        self._keep(job)
+        self.keep(job)
+        rescue_from_unfinished(job)
         if job.step.output == "collection":  # Snakemake deletes its outputs before it runs
             keep_changes(job.home.parent)
         if is_curve(job) and not self.is_kept(job):
@@ -128,39 +141,46 @@ class Cache:
             for suffix in ("partial", "checkpoint"):
                 remove(Path(f"{job.home}.{suffix}"))
             note_of(job.home).unlink()
-        if not (job.step.resumes and job.step.has_record):
-            begun_path(job).unlink(missing_ok=True)  # that of a joint job
+        if not job.step.has_record:
             return
-        key, code = job_key(verdicts.settings[job.name], inputs), code_of_job(job)
         before = read_json(begun_path(job)) or {}
+        begun = {
+            "key": job_key(verdicts.settings[job.name], inputs),
+            "forced": verdicts.of(job).unsettled,
+            "replaces": Path(job.name).exists() or bool(before.get("replaces")),
+        }
+        if job.step.resumes:
+            begun |= self._resume(job, inputs, before)
+        if job.step.resumes or begun["forced"] or begun["replaces"]:
+            write_json(begun_path(job), begun)
+        else:
+            begun_path(job).unlink(missing_ok=True)
+
+    def _resume(self, job: Job, inputs: Digests, before: dict[str, Any]) -> dict[str, Any]:
+        """Remove a job's unfinished work unless it fits, and describe what the job goes on with."""
+        verdicts, code = self.verdicts, code_of_job(job)
         keys = [job_key(settings, inputs) for settings in serving(verdicts.settings[job.name])]
         if before and (before.get("key") not in keys or edited_files(before.get("code"), code)):
             remove(Path(f"{job.home}.partial"))  # a checkpoint tells by itself whether it fits
         record, digest = read_record(job.home), verdicts.digest(job.name)
         unrecorded = digest.data if digest and digest.intact is not False else None
-        first = record.first if record else before.get("first") or unrecorded
-        begun = {"key": key, "code": code, "first": first, "forced": verdicts.of(job).unsettled}
-        write_json(begun_path(job), begun)
+        return {
+            "code": code,
+            "first": record.first if record else before.get("first") or unrecorded,
+        }
 
-    def start_joint(self, jobs: Iterable[Job]) -> None:
-        """Remove the outputs that a joint job is to make again. It skips those that exist.
+    def start_undeclared(self, job: Job) -> None:
+        """Start a job whose output the scheduler does not know, and so does not remove.
 
-        Each gets its record in advance, so that it counts if the job is interrupted later.
+        It gets its record in advance, which counts if the scheduler does not live to `finish` it.
         """
         verdicts = self.verdicts
-        for job in jobs:
-            if job.name not in self.planned or job.name in self._removed:
-                continue  # it is current, or an earlier attempt has begun it
-            if self.is_spared(job):
-                self.spare(job)
-                continue
-            self.start(job)
-            remove(job.home)
-            self._removed.add(job.name)
-            if not any(map(verdicts.is_pending, job.inputs)):  # as within a group of jobs
-                begun = {"settings": verdicts.settings[job.name], "inputs": self.hash_inputs(job)}
-                begun["code"] = code_of_job(job)
-                write_json(begun_path(job), (read_json(begun_path(job)) or {}) | begun)
+        self.start(job)
+        remove(job.home)
+        if not any(map(verdicts.is_pending, job.inputs)):  # as within a group of jobs
+            begun = {"settings": verdicts.settings[job.name], "inputs": self.hash_inputs(job)}
+            begun["code"] = code_of_job(job)
+            write_json(begun_path(job), (read_json(begun_path(job)) or {}) | begun)
 
     def finish(self, job: Job) -> list[Job]:
         """Record a job that has succeeded.
@@ -195,7 +215,7 @@ class Cache:
         verdicts = self.verdicts
         copies = [(job, copy) for job in jobs if (copy := verdicts.of(job).kept)]
         for job, copy in copies:
-            renamed = self._keep(job)
+            renamed = self.keep(job)
             put_back(renamed if renamed and copy.name == job.home.name else copy, job.home)
             begun_path(job).unlink(missing_ok=True)
             replay_events(job.home)
@@ -217,15 +237,19 @@ class Cache:
         record = Record(settings, self.hash_inputs(job), outputs, {}, code)
         return record._replace(first=begun.get("first"), imported=read_note(job.home) or None)
 
-    def _keep(self, job: Job) -> Path | None:
-        """Call `keep_copy`, unless a copy has the same data from the same settings."""
-        if not self.is_kept(job):
+    def keep(self, job: Job) -> Path | None:
+        """Call `keep_copy` for all that is worth keeping, unless a copy has it already."""
+        changed, exists = changed_outputs(job), Path(job.name).exists()
+        for path in {*changed} - {job.home}:
+            keep_copy(path)
+        if not (self.is_kept(job) or job.home in changed):
             return None
         record, digest = read_record(job.home), digest_of(Path(job.name))
         for copy in kept_copies(job):
             main, other = copy / Path(job.name).relative_to(job.home), read_record(copy)
             made = [one and (*one[:3], one.imported) for one in (record, other)]
-            if made[0] == made[1] and digest_of(main) == digest:
+            has_data = not exists or (made[0] == made[1] and digest_of(main) == digest)
+            if has_data and is_covered(job.home, copy):
                 return None
         return keep_copy(job.home)
 
@@ -239,7 +263,7 @@ class Cache:
             record = record._replace(code=code_of_job(job))  # later edits are told from this
         if record != read_record(home):
             self._write(job, home, record)
-            if not job.step.is_expensive:  # a joint job may have made it
+            if not job.step.is_expensive:  # its record may have been one in advance
                 note_of(job.home).unlink(missing_ok=True)
                 begun_path(job).unlink(missing_ok=True)
 

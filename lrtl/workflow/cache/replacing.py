@@ -31,11 +31,11 @@ def keep_copy(output: Path) -> Path | None:
     if not output.is_relative_to(RESULTS):
         return None
     copy = _copy_of(output)
-    partial = copy.with_name(f"{copy.name}.partial")
+    partial = copy.with_name(f".{copy.name}.partial")
     remove(partial)
     partial.parent.mkdir(parents=True, exist_ok=True)
     if output.is_dir():
-        shutil.copytree(output, partial, copy_function=_link_or_copy)
+        shutil.copytree(output, partial, copy_function=_link_or_copy, ignore_dangling_symlinks=True)
     else:
         _link_or_copy(str(output), str(partial))
     number = max(_earlier(copy), default=0) + 1

@@ -41,6 +41,7 @@ from lrtl.workflow.cache.records import (
     without_unread,
 )
 from lrtl.workflow.cache.replacing import REPLACED, kept_copies
+from lrtl.workflow.cache.users_files import lacks_masks
 from lrtl.workflow.jobs import Job, portable, source_key
 
 FORCED = "the call forces it, or it was left incomplete"
@@ -295,7 +296,9 @@ class Verdicts:
             return Verdict(
                 reasons=reasons, waits_for=waits_for, altered=altered, has_edited_masks=is_edited
             )
-        return Verdict(record._replace(outputs=record.outputs | outputs), usable, kept)
+        # The record keeps what the job gave, so that an edit is never taken for that.
+        stated = record.outputs | outputs if loses_no_edit(job) else outputs | record.outputs
+        return Verdict(record._replace(outputs=stated), usable, kept)
 
     def _has_no_repeats(self, job: Job, record: Record, digest: Digest) -> bool:
         """Tell whether a sequence kept all frames, and is the same now that repeats are skipped."""
@@ -379,9 +382,9 @@ def begun_path(job: Job) -> Path:
 
 
 def _record_in_advance(job: Job, digest: Digest) -> Record | None:
-    """Describe an output that an interrupted joint job has finished."""
+    """Describe an output that a job has finished unseen; see `Cache.start_undeclared`."""
     begun = read_json(begun_path(job)) or {}
-    if "inputs" not in begun:
+    if "inputs" not in begun or not digest.intact:
         return None
     record = Record(begun["settings"], begun["inputs"], {"": digest.data}, {}, begun["code"])
     return record._replace(first=begun.get("first"), imported=read_note(job.home) or None)
@@ -390,7 +393,9 @@ def _record_in_advance(job: Job, digest: Digest) -> Record | None:
 def _is_damaged(job: Job, digest: Digest) -> bool:
     """Judge an output by its checksums. Nothing opens a store or a sequence that has lost them."""
     needs_sums = job.step.writes_frames or job.name.endswith(".zarr")
-    return digest.intact is False or (digest.intact is None and (needs_sums or digest.is_empty))
+    if digest.intact is None:
+        return needs_sums or digest.is_empty or lacks_masks(job)
+    return not digest.intact
 
 
 def _within(job: Job, kept: Path | None, path: str) -> str:

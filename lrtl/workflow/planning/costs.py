@@ -21,7 +21,6 @@ import numpy as np
 
 from lrtl.datasets import davis_1080p
 from lrtl.settings.excerpts import Excerpts
-from lrtl.settings.joint import SET
 from lrtl.settings.stages import reach_from_end
 from lrtl.settings.subcommands import STEPS, step_of
 from lrtl.workflow.inputs.params import PerJob
@@ -193,7 +192,7 @@ def _parts(job: Job, device: str, footage: list[Footage], costs: Costs) -> list[
     work = _amount(job, frames)
     parts = [(work, main)]
     if "adapt" in command.flags:  # test-time adaptation comes first
-        videos = len(footage) if SET.search(job.wildcards.get("sequence", "")) else 1
+        videos = len(footage) if command.step.output == "components" else 1
         parts.append((videos * command.number("adapt"), costs["adapt", "any", device]))
     if "second_look" in command.flags:
         parts.append((work, costs.get(("components", "second_look", device), main)))

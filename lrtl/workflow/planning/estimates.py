@@ -13,7 +13,6 @@ import pandas as pd
 from lrtl.datasets.sparse import PART
 from lrtl.machine.gpu import Card, list_cards
 from lrtl.machine.timings import Timing, processor, read_timings
-from lrtl.settings.joint import EACH
 from lrtl.settings.subcommands import STEPS
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.planning.costs import amount, estimate_job, map_estimates
@@ -47,7 +46,6 @@ PER_JOB_FLAGS = (
         "videos",
     ),
 )
-SHARES = ("part", EACH)  # flags that make a job do less or more of the same
 MAX_TIMINGS = 5  # of earlier jobs that a job is compared with
 SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{PART})?[^/]+)")
 
@@ -169,7 +167,7 @@ def _key(command: Command, device: str) -> str:
     kind: dict[str, Any] = command.meaning()
     dataset = SEQUENCE_PATH.search(" ".join(word for words in kind.values() for word in words))
     own = {*PER_JOB_FLAGS} - ({"gaps"} if command.step.output == "flow" else set())
-    kind = {flag: flag in own or value for flag, value in kind.items() if flag not in SHARES}
+    kind = {flag: flag in own or value for flag, value in kind.items()}
     if "weights" in kind:  # a run of any seed
         kind["weights"] = re.sub(r"seed\d+", "", command.value("weights"))
     own_dataset = dataset[1] if dataset else command.value("dataset")

@@ -15,8 +15,8 @@ from lrtl.datasets.registry import DATASETS, extent_of
 from lrtl.datasets.sparse import ANNOTATED, CLIP_FRAMES, FRAMES_PER_CLIP, WINDOW, split_part
 from lrtl.files.digests import remembered
 from lrtl.settings.excerpts import FEW_VIDEOS, MIN_WITH_FEW
-from lrtl.settings.joint import SET
 from lrtl.workflow.jobs import Job
+from lrtl.workflow.joint.jobs import SET
 
 MAX_NAMED = 3  # sequences in a message
 USUAL_PIXELS = 854 * 480  # of DAVIS, and of a frame whose size is unknown

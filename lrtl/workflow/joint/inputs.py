@@ -1,8 +1,4 @@
-"""The inputs of the rules whose jobs may be joint ones, and of the rules that read their outputs.
-
-Snakemake sees only a marker of a joint job: an empty folder under the name of its set. So it cannot
-delete finished sequences. The cache sees a job for each sequence; see `lrtl.workflow.joint_jobs`.
-"""
+"""The inputs of the rules that have joint jobs, or read their outputs."""
 
 import re
 from collections.abc import Callable
@@ -12,12 +8,12 @@ from typing import Any
 from snakemake.io import flag as annotate
 
 from lrtl.datasets.registry import DATASETS
-from lrtl.datasets.sparse import split_part
+from lrtl.datasets.sparse import PART, split_part
 from lrtl.settings.flags import flag, to_flags
-from lrtl.settings.joint import EACH, SCORED, SET, UNSCORED, for_sequence
 from lrtl.workflow.inputs.params import PerJob, Wildcards, given
 from lrtl.workflow.inputs.paths import Paths
-from lrtl.workflow.joint_jobs import STANDS_FOR
+from lrtl.workflow.joint.jobs import EACH, SCORED, SET, UNSCORED, for_sequence
+from lrtl.workflow.joint.nodes import STANDS_FOR
 from lrtl.workflow.rules import own_rules
 
 Files = str | list[str]
@@ -26,6 +22,11 @@ ANY_SEQUENCE = "\0"  # stands for a sequence's name; no path has this character
 STAGE = re.compile("results/(components|masks|objects)/")
 # The subcommands of the rules that write or read a marker.
 CALL = re.compile(r"lrtl (components|merge|objects|foreground|score|comparison)\b")
+
+
+def sequence_or_set(sequence: str) -> str:
+    """Extend the pattern of a sequence's name to the wildcard of a rule that has joint jobs."""
+    return f"(?:{PART})?(?:{sequence}|{SET.pattern})"
 
 
 class Joint:
@@ -60,10 +61,16 @@ class Joint:
             UNSCORED: [name for name in names if name not in scored],
         }
 
-    def members(self, job: Any) -> list[str]:
-        """Name the sequences of a joint job. Any other job has none."""
-        found = SET.search(job.sequence)
-        return self.sets_of(job.dataset)[found[0]] if found else []
+    def members_of(self, rule: str) -> Callable[[Any], list[str]]:
+        """Build a function that names the sequences of a rule's joint job. Others have none."""
+
+        def of(wildcards: Any) -> list[str]:
+            if not (found := SET.search(wildcards.sequence)):
+                return []
+            share = self.workflow.lrtl_adapter.joint.names_in_share(rule, wildcards)
+            return share or self.sets_of(wildcards.dataset)[found[0]]
+
+        return of
 
     def of_sets(self, inputs: PerJob) -> PerJob:
         """Input: markers in the place of some paths, which cover all or the scored sequences."""

@@ -1,14 +1,25 @@
 """Divide a joint job into the jobs of its sequences, which the cache judges and records.
 
-Each has the command and the record that it would have alone. See `lrtl.settings.joint`.
+Each has the command and the record that it would have alone.
 """
 
+import re
 from collections.abc import Sequence
 
-from lrtl.settings.joint import EACH, SET, for_sequence
 from lrtl.workflow.jobs import Command, Job
 
-STANDS_FOR = "lrtl_stands_for"  # Snakemake's flag on an input that is a marker: its set's paths
+SCORED, UNSCORED = "@scored", "@unscored"
+SET = re.compile(f"{SCORED}|{UNSCORED}")
+EACH = "each"  # the flag
+
+
+def for_sequence(text: str, name: str) -> str:
+    """Put a sequence's name in the place of its set's.
+
+    >>> for_sequence("results/components/davis/lrtl/seed0/@scored.zarr", "dog")
+    'results/components/davis/lrtl/seed0/dog.zarr'
+    """
+    return SET.sub(name, text)
 
 
 def is_joint(job: Job) -> bool:
@@ -43,6 +54,10 @@ def divide(job: Job) -> list[Job]:
 
 
 def restricted(job: Job, members: Sequence[Job]) -> Job:
-    """Describe a joint job by the inputs and outputs of some of its sequences."""
+    """Describe a joint job as one that reads and writes the paths of some of its sequences."""
+    flags = {name: values for name, values in job.command.flags.items() if name != EACH}
     inputs = dict.fromkeys(path for member in members for path in member.inputs)
-    return job._replace(inputs=(*inputs,), outputs=tuple(member.name for member in members))
+    outputs = tuple(member.name for member in members)
+    return job._replace(
+        command=Command(job.command.verb, flags), inputs=(*inputs,), outputs=outputs
+    )

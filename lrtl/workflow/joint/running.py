@@ -1,14 +1,15 @@
-"""Run a joint job: one subcommand on several sequences. See `lrtl.settings.joint`."""
+"""Run a joint job: one subcommand on several sequences."""
 
 import gc
 import subprocess
 import sys
+import traceback
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
-from lrtl.settings.joint import EACH, for_sequence
 from lrtl.workflow.jobs import Command
+from lrtl.workflow.joint.jobs import EACH, for_sequence
 
 
 def call_each(
@@ -17,6 +18,7 @@ def call_each(
     """Make the missing outputs, and then an empty folder under the set's name. Return the status.
 
     An output appears only when it is complete, and the workflow removes those that are out of date.
+    A sequence that fails does not keep the others from being made.
 
     Args:
         call: runs a subcommand in this process, and returns its status.
@@ -28,12 +30,22 @@ def call_each(
     missing = [name for name in names if not Path(for_sequence(out, name)).exists()]
     if cores > 1 and len(missing) > 1:
         return _call_side_by_side(words, missing, cores)
-    for name in missing:
-        if status := call([for_sequence(word, name) for word in words]):
-            return status
-        gc.collect()
+    failed = [name for name in missing if not _succeeds(call, words, name)]
+    if failed:
+        print(f"lrtl {words[0]}: failed for {', '.join(failed)}", file=sys.stderr)
+        return 1
     Path(out).mkdir(parents=True, exist_ok=True)
     return 0
+
+
+def _succeeds(call: Callable[[list[str]], int], words: Sequence[str], name: str) -> bool:
+    try:
+        return not call([for_sequence(word, name) for word in words])
+    except Exception:  # as when a process for this sequence alone crashes
+        traceback.print_exc()
+        return False
+    finally:
+        gc.collect()
 
 
 def _call_side_by_side(words: Sequence[str], names: list[str], cores: int) -> int:
