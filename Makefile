@@ -8,7 +8,7 @@ export PATH := $(abspath $(BIN)):$(PATH)
 # Tests and the demo start hundreds of processes, which should not each compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: python-version demo paper report test test-long lint bench site gallery clean
+.PHONY: python-version demo paper report test test-long lint bench bench-training site gallery clean
 
 demo: $(VENV)/runtime  ## the embedded demo, from videos to results/demo_table.csv and pictures
 	@mkdir -p logs && echo "Running the demo. Its full log is logs/demo.log."
@@ -28,11 +28,12 @@ report: demo  ## the demo's tables, pictures and videos in one file, report.html
 BUILD = $(if $(filter environment,$(origin CUDA)),$(filter cpu cu1% rocm%,$(CUDA)),$(CUDA))
 paper: | $(BIN)/pip python-version  ## everything that the papers' setting needs: torch for this GPU, CoTracker, the preflight check
 	@python -m lrtl.machine.gpu $(BUILD) > $(VENV)/install-torch.sh
+	@$(MAKE) --no-print-directory --silent $(BIN)/uv
 	@echo "Installing $$(grep -o "torch==[^']*" $(VENV)/install-torch.sh | head -n 1). The log is $(LOG)."
-	@sh -x $(VENV)/install-torch.sh $(LOGGED)
+	@(pip() { $(PIP) "$$@"; }; set -x; . $(VENV)/install-torch.sh) $(LOGGED)
 	@$(MAKE) --no-print-directory $(VENV)/runtime
 	@echo "Installing CoTracker. Its code and weights are under CC BY-NC 4.0: they are not for commercial use."
-	@pip install '$(shell grep -o 'git+.*' envs/cotracker.yaml)' $(LOGGED)
+	@$(PIP) install '$(shell grep -o 'git+.*' envs/cotracker.yaml)' $(LOGGED)
 	lrtl plan results/davis_table.csv
 
 # A test that hangs ends its worker, and a new worker would start the same test again.
@@ -65,6 +66,9 @@ node_modules/.package-lock.json: package.json package-lock.json
 bench: $(VENV)/installed  ## speed and error figures into results/benchmarks.csv
 	python -m bench
 
+bench-training: $(VENV)/installed  ## train in full, and check the scores; for a new record and before a release
+	$(PYTEST) --numprocesses 2 -m full_training -rA --show-capture=stdout
+
 site: $(VENV)/installed  ## the documentation as a site, in site/
 	mkdocs build --strict
 
@@ -85,12 +89,13 @@ gallery: $(VENV)/installed  ## the pictures of the README and the manual
 
 LOG = $(VENV)/install.log
 LOGGED = >> $(LOG) 2>&1 || { tail -n 20 $(LOG); echo "The installation has failed. See $(LOG)."; exit 1; } >&2
-INSTALL = pip install --constraint envs/constraints.txt
+# uv, with pip's indexes and certificates
+PIP = $(BIN)/python envs/uv_pip.py
+INSTALL = $(PIP) install --constraint envs/constraints.txt
 
-# The constraints pin every package; torch comes first, so that its pinned build is taken as it is.
-$(VENV)/runtime: pyproject.toml envs/constraints.txt | $(BIN)/pip python-version
-	@echo "Installing lrtl for $$(python --version) into $(VENV), which takes some minutes. The log is $(LOG)."
-	@$(INSTALL) torch $(LOGGED)
+# The constraints pin every package. A build of torch that is installed already is kept.
+$(VENV)/runtime: pyproject.toml envs/constraints.txt | $(BIN)/uv python-version
+	@echo "Installing lrtl for $$(python --version) into $(VENV), which takes a minute or two. The log is $(LOG)."
 	@$(INSTALL) --editable '.[backbones]' $(LOGGED)
 	@touch $@
 
@@ -107,6 +112,9 @@ MINOR_VERSION = -c 'import sys; print(*sys.version_info[:2], sep=".")'
 $(BIN)/pip: | python-version
 	@mkdir -p $(VENV)  # venv fails if a second call makes this folder at the same moment
 	@"$$($(FIND_PYTHON))" -m venv $(VENV)
+
+$(BIN)/uv: | $(BIN)/pip python-version
+	@$(BIN)/pip install --constraint envs/constraints.txt uv $(LOGGED)
 
 python-version:
 	@python=$$($(FIND_PYTHON)) || \
