@@ -26,6 +26,7 @@ import lrtl
 from bench.cut_outs import Actor, box, cut_out, empty_scene, film
 from lrtl.datasets import davis
 from tests.conftest import ROOT, environment, fetch_or_skip
+from tests.records import metrics_of
 
 EXPECTED = {
     "segment": {"dance-jump": 87.2, "horsejump-low": 77.1, "stroller": 85.6},
@@ -39,6 +40,13 @@ CLIP_MARGIN, MEAN_MARGIN = 5.0, 3.0  # points of J that one clip, and the mean o
 FRAMES = {"segment": 16, "refine": 16, "laptop": 30, "sam2": 10}
 SECOND_LOOK_GAIN = 0.5  # points of J on the smaller object
 LAPTOP_STEPS = 80  # in place of the preset's, which are meant for 50 videos
+BRIEF_FRAMES = 8
+BRIEF = {
+    "flow": {"precision": "float32"},
+    "training": {"steps": 10, "warmup_steps": 2, "decay_steps": 10, "precision": "float32"},
+}
+# Other tracks are drawn on another processor, and from another copy of the frames.
+REAL_VIDEO_TOLERANCE = 0.15
 # The published recipe on a twenty-fifth of its schedule, with half its batch.
 RECIPE = {
     "training": {"steps": 200, "warmup_steps": 60, "ema_warmup": 60},
@@ -99,11 +107,12 @@ def by_command(folder, *flags):
     return folder / "out"
 
 
-def by_workflow(folder, experiment, mirror, *targets):
+def by_workflow(folder, experiment, mirror, *targets, **settings):
     """Run an experiment at `preset=laptop` on those clips, and return the folder of their masks."""
     work, masks = folder / "work", f"results/masks/mine/{experiment}/seed0"
     work.mkdir(exist_ok=True)
     own = {"folder": str(folder), "training": {"steps": LAPTOP_STEPS, "decay_steps": LAPTOP_STEPS}}
+    own |= settings
     config = {"preset": "laptop", "mirror": str(mirror.resolve()), "datasets": {"mine": own}}
     config["experiments"] = {"maskformer_dinov2": RECIPE}
     (work / "config.yaml").write_text(yaml.safe_dump(config))
@@ -183,6 +192,25 @@ def test_refinement_keeps_a_moving_box_and_leaves_out_a_still_dancer(archive):
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("dinov2_weights")
+def test_the_preset_laptop_begins_as_recorded(archive, mirror, tmp_path, assert_as_recorded):
+    """RAFT, the tracker and DINOv2 reach the losses, and a copy of the run predicts."""
+    unpack(archive, [clip := "horsejump-low"], BRIEF_FRAMES, tmp_path)
+    trained = "results/runs/mine/lrtl/seed0"
+    masks = by_workflow(tmp_path, "lrtl", mirror, f"{trained}/foreground.csv", **BRIEF)
+    metrics = metrics_of(tmp_path / "work" / trained)
+    losses = {name: metrics[name].mean() for name in ("flow", "trajectory")}
+    score = mean_j(masks / clip, tmp_path / "truth" / clip)
+    assert_as_recorded("laptop_on_real_video", losses | {"J": score}, REAL_VIDEO_TOLERANCE)
+    shutil.copytree(tmp_path / "work" / trained, tmp_path / "copy")
+    frame = np.array(Image.open(tmp_path / f"JPEGImages/{clip}/00000.jpg"))
+    original, copy = (
+        lrtl.predict(tmp_path / one, frame[None]) for one in (f"work/{trained}", "copy")
+    )
+    assert original.any() and np.array_equal(original, copy)
+
+
+@pytest.mark.full_training
 @pytest.mark.usefixtures("archive", "dinov2_weights")
 def test_the_preset_laptop(laptop_clips, mirror):
     assert_j_is_held("laptop", by_workflow(laptop_clips, "lrtl", mirror), laptop_clips)
@@ -192,7 +220,7 @@ def test_the_preset_laptop(laptop_clips, mirror):
     )
 
 
-@pytest.mark.long
+@pytest.mark.full_training
 @pytest.mark.usefixtures("dinov2_weights")
 def test_a_copy_of_a_run_predicts(laptop_clips, archive, mirror, tmp_path):
     trained = "results/runs/mine/lrtl/seed0"
@@ -203,7 +231,7 @@ def test_a_copy_of_a_run_predicts(laptop_clips, archive, mirror, tmp_path):
     assert mean_j(tmp_path / "new/bus", tmp_path / "truth/bus") > 60
 
 
-@pytest.mark.long
+@pytest.mark.full_training
 @pytest.mark.usefixtures("archive", "dinov2_weights")
 def test_lrtl_under_the_papers_protocol(laptop_clips, mirror):
     """No proposer repairs these masks. The border chooses their side, not the ground truth."""
@@ -216,7 +244,7 @@ def test_lrtl_under_the_papers_protocol(laptop_clips, mirror):
     assert "failure" not in yaml.safe_load((run / "config.yaml").read_text())
 
 
-@pytest.mark.long
+@pytest.mark.full_training
 @pytest.mark.usefixtures("archive", "dinov2_weights")
 def test_tracks_alone_learn_distinct_masks(laptop_clips, mirror):
     masks = by_workflow(laptop_clips, "tracks_only_as_paper", mirror)
@@ -226,7 +254,7 @@ def test_tracks_alone_learn_distinct_masks(laptop_clips, mirror):
         assert mean_j(masks / clip, laptop_clips / "truth" / clip) > LEARNED_FROM_TRACKS, clip
 
 
-@pytest.mark.long
+@pytest.mark.full_training
 @pytest.mark.usefixtures("archive", "dinov2_weights")
 def test_maskformer_learns_by_the_published_recipe(laptop_clips, mirror):
     """The components are scored. So early, rounding moves J by 30 points after the merging."""

@@ -87,7 +87,7 @@ def test_the_guard_lists_small_falls_of_many_clips_and_harm_by_refining(tmp_path
     assert below_default(rows, table) == ["a: J is 76.5 with --refine, and 80.0 without"]
 
 
-@pytest.mark.long
+@pytest.mark.full_training
 def test_self_training_finds_both_men(mirror, dinov2_weights, tmp_path):
     """`lrtl` misses one of them. The network's own masks are scored, after a shorter training."""
     clip, run = find_clip("fixed/HallAndMonitor"), "results/runs/hall/lrtl_self_trained/seed0"
@@ -110,7 +110,7 @@ def test_self_training_finds_both_men(mirror, dinov2_weights, tmp_path):
     assert score > 78
 
 
-@pytest.mark.long
+@pytest.mark.full_training
 def test_two_corrected_frames_improve_the_others(mirror, dinov2_weights, tmp_path):
     """The network's own masks are scored, after a shorter training."""
     clip, project = find_clip("handheld/cars10"), tmp_path / "project"
@@ -142,7 +142,7 @@ def test_two_corrected_frames_improve_the_others(mirror, dinov2_weights, tmp_pat
     assert after > before + 15
 
 
-@pytest.mark.long
+@pytest.mark.full_training
 def test_the_network_for_fixed_cameras_beats_its_teacher(mirror, dinov2_weights, tmp_path):
     """The teacher marks the cars' shadows in some frames."""
     frames, _, truth = (one[:72] for one in read_annotated(find_clip("fixed/HighwayI")))

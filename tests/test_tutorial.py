@@ -1,5 +1,7 @@
 """The tutorial, and the page on training with fewer steps, followed with the wheel."""
 
+import json
+import os
 import re
 import shutil
 
@@ -15,9 +17,23 @@ from tests.helpers import install_wheel
 
 pytestmark = pytest.mark.long
 
-BRIEF = "training: {steps: 150, decay_steps: 150}"
-STUDENT = f"lrtl_self_trained: {{{BRIEF}, self_training: {{fixed_camera_steps: 450}}}}"
-SHORTER = f"+datasets: {{mine: {{folder: videos, {BRIEF}}}}}\n+experiments: {{{STUDENT}}}\n"
+
+def follow_training(folder, wheel, mirror, steps, fixed_camera_steps, **settings):
+    """Follow the page on training with fewer steps, and other settings for both networks."""
+    settings["training"] = {"steps": steps, "decay_steps": steps}
+    student = settings | {"self_training": {"fixed_camera_steps": fixed_camera_steps}}
+    shorter = f"+datasets: {json.dumps({'mine': {'folder': 'videos'} | settings})}\n"
+    shorter += f"+experiments: {json.dumps({'lrtl_self_trained': student})}\n"
+    page = re.sub(r"(?m)^\+datasets: .*\n", shorter, TRAINING.read_text())
+    return follow(folder, page, **wheel, LRTL_FETCH_MIRROR=str(mirror))
+
+
+@pytest.fixture(scope="module")
+def wheel(tmp_path_factory):
+    """The variables by which commands use the installed wheel, also in `tests/warm`."""
+    site = str(install_wheel(tmp_path_factory))
+    modules = os.pathsep.join([site, os.environ.get("PYTHONPATH", "")])
+    return {"PYTHONPATH": modules, "LRTL_TEST_COPY": site}
 
 
 def check_printed(step):
@@ -28,9 +44,8 @@ def check_printed(step):
 
 
 @pytest.mark.skipif(not shutil.which("python3.14"), reason="movement needs Python 3.14")
-def test_the_tutorial_ends_with_the_true_distances_of_the_mice(tmp_path, tmp_path_factory):
-    site = str(install_wheel(tmp_path_factory))
-    for step in follow(tmp_path, TUTORIAL.read_text(), PYTHONPATH=site, LRTL_TEST_COPY=site):
+def test_the_tutorial_ends_with_the_true_distances_of_the_mice(tmp_path, wheel):
+    for step in follow(tmp_path, TUTORIAL.read_text(), **wheel):
         check_printed(step)
     distances = pd.read_csv(tmp_path / "distances.csv", index_col=0)["cm"]
     for name, times in VIDEOS.items():
@@ -51,15 +66,22 @@ def scores(folder):
 
 
 @pytest.mark.usefixtures("dinov2_weights")
-def test_corrections_remove_the_ball_and_keep_the_mice(mirror, tmp_path, tmp_path_factory):
-    site = str(install_wheel(tmp_path_factory))
-    variables = {"PYTHONPATH": site, "LRTL_TEST_COPY": site, "LRTL_FETCH_MIRROR": str(mirror)}
-    page = re.sub(r"(?m)^\+datasets: .*\n", SHORTER, TRAINING.read_text())
-    for step in follow(tmp_path, page, **variables):
-        check_printed(step)
+def test_the_commands_of_the_page_on_training_run(mirror, wheel, tmp_path):
+    """After so few steps, the numbers of objects differ from the page's."""
+    small = {"network": {"input_size": [48, 80]}}
+    for step in follow_training(tmp_path, wheel, mirror, steps=4, fixed_camera_steps=4, **small):
+        check_printed(step._replace(shown=re.sub(r"(?m)^(\w+:) \d objects.*", r"\1 …", step.shown)))
         if step.code == "snakemake --cores 2 mine_network\n":
             lines = [line for line in step.printed.splitlines() if "% |" not in line]
             assert len(lines) <= 10, step.printed
+    assert len([*tmp_path.glob("project/out/later/*.png")]) == len(VIDEOS["later"])
+
+
+@pytest.mark.full_training
+@pytest.mark.usefixtures("dinov2_weights")
+def test_corrections_remove_the_ball_and_keep_the_mice(mirror, wheel, tmp_path):
+    for step in follow_training(tmp_path, wheel, mirror, steps=150, fixed_camera_steps=450):
+        check_printed(step)
     ball_before, iou_before = scores(tmp_path / "project/out/first")
     ball_after, iou_after = scores(tmp_path / "project/out/later")
     assert ball_before > 0.5 > 0.1 > ball_after

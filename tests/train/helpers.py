@@ -6,6 +6,7 @@ import numpy as np
 import torch
 from torch.utils.data import default_convert
 
+from lrtl.datasets.corrections import Correction
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.whole import whole_folder
@@ -15,9 +16,11 @@ from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import SELF_TRAINED, resolve
 from lrtl.settings.stages import SECTIONS
 from lrtl.train import segmenter
+from lrtl.train.footage import Footage
 from lrtl.train.track_batches import build_tracks, describe_tracks, pair_tracks, read_steps
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.planning.notices import warn_of_collapses
+from tests.recordings import CAR, GREEN, RED, record
 
 
 def warn_below_the_table(run):
@@ -87,3 +90,31 @@ def two_squares(folder, count=6):
         for t, mask in enumerate(red):
             write_mask(masks / f"{t:03}.png", mask)
     return Sequence.open(folder / "squares"), folder / "teacher", red, blue
+
+
+def traffic(count=24, size=CAR):
+    """A red car drives right, and a green one left."""
+    return record(count, lambda t: [(40 + 10 * t, 130, size, RED), (280 - 10 * t, 90, size, GREEN)])
+
+
+def footage(folder, frames, masks):
+    jpegs = [(f"{t:03}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
+    write_sequence(folder / "clip", "mine", "clip", jpegs, [], {})
+    (folder / "teacher").mkdir()
+    for t, mask in enumerate(masks):
+        write_mask(folder / f"teacher/{t:03}.png", mask)
+    return Footage(Sequence.open(folder / "clip"), folder / "teacher", None, [])
+
+
+def with_corrections(one, folder, frames, masks):
+    """Add masks, given by their numbers among the frames of a whole video."""
+    jpegs = [(f"{t:03}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
+    write_sequence(folder / "whole", "mine", "clip", jpegs, [], {})
+    video = Sequence.open(folder / "whole")
+    for t, mask in masks.items():
+        write_mask(folder / f"{t:03}.png", mask)
+    return one._replace(corrections=[Correction(video, folder / f"{t:03}.png") for t in masks])
+
+
+def blind(frame):
+    return np.zeros(frame.shape[:2], np.float32)

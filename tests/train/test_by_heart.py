@@ -19,7 +19,7 @@ from lrtl.refinement.tasks import (
 )
 from tests.small import NETWORK
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.full_training
 
 SMALL = replace(NETWORK, components=4, width=8, input_size=(32, 48), window=3, exemplars=3)
 STEPS = 100

@@ -6,10 +6,7 @@ from threading import Event
 import numpy as np
 import pytest
 
-from lrtl.datasets.corrections import Correction
-from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.evaluate.metrics import jaccard
-from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.journal import decode, encode
 from lrtl.files.runs import CONFIG, FIXED_CAMERA
 from lrtl.fixed_camera.network.masks import _moving
@@ -20,41 +17,13 @@ from lrtl.postprocess.steps import Steps
 from lrtl.postprocess.window import SERIAL, WORKING_AREA, Mask, Window
 from lrtl.train.fixed_camera import train_fixed_camera
 from lrtl.train.fixed_camera_examples import MIN_AREA, Part, choose_by_scene, collect_examples
-from lrtl.train.footage import Footage
 from lrtl.train.runs import save_weights
 from tests.conftest import merge_config
 from tests.postprocess.helpers import no_motion
 from tests.recordings import CAR, GREEN, RED, lit, record, turned, yard
+from tests.train.helpers import blind, footage, traffic, with_corrections
 
 STEPS = 200
-
-
-def traffic(count=24, size=CAR):
-    """A red car drives right, and a green one left."""
-    return record(count, lambda t: [(40 + 10 * t, 130, size, RED), (280 - 10 * t, 90, size, GREEN)])
-
-
-def footage(folder, frames, masks):
-    jpegs = [(f"{t:03}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
-    write_sequence(folder / "clip", "mine", "clip", jpegs, [], {})
-    (folder / "teacher").mkdir()
-    for t, mask in enumerate(masks):
-        write_mask(folder / f"teacher/{t:03}.png", mask)
-    return Footage(Sequence.open(folder / "clip"), folder / "teacher", None, [])
-
-
-def with_corrections(one, folder, frames, masks):
-    """Add masks, given by their numbers among the frames of a whole video."""
-    jpegs = [(f"{t:03}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
-    write_sequence(folder / "whole", "mine", "clip", jpegs, [], {})
-    video = Sequence.open(folder / "whole")
-    for t, mask in masks.items():
-        write_mask(folder / f"{t:03}.png", mask)
-    return one._replace(corrections=[Correction(video, folder / f"{t:03}.png") for t in masks])
-
-
-def blind(frame):
-    return np.zeros(frame.shape[:2], np.float32)
 
 
 def trained(folder, one):
@@ -127,7 +96,7 @@ def test_a_car_that_stops_stays_through_updates_and_interruptions(weights, monke
     assert np.array_equal(masks, applied(weights, frames, truth > 0, 12, resumes=True))
 
 
-@pytest.mark.long
+@pytest.mark.full_training
 def test_corrections_outrank_the_teacher_on_its_other_frames(tmp_path):
     frames, truth = traffic()
     one, masks = footage(tmp_path, frames, truth == 1), {t: truth[t] for t in (4, 18)}

@@ -19,7 +19,7 @@ from lrtl.train.segmenter import train
 from tests.conftest import merge_config
 from tests.small import NETWORK, SAMPLES, TRAINING, read_config
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.full_training
 
 STEPS, FOUND, MISSED = 120, 0.65, 0.35
 LOSSES = {"flow_only": "flow", "tracks_only": "trajectory"}

@@ -64,7 +64,7 @@ def test_the_config_keys_of_0_9_0_keep_their_meaning():
     assert not has_teachers(config["experiments"]["self_trained_on_lrtl"])
 
 
-@pytest.mark.long
+@pytest.mark.full_training
 @pytest.mark.parametrize("meant", ["blue", "both", "nothing"])
 def test_corrections_outrank_the_teacher_on_its_other_frames(tmp_path, meant):
     video, teacher, red, blue = two_squares(tmp_path)

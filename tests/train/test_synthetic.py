@@ -48,6 +48,7 @@ def run(tmp_path_factory):
     return folder
 
 
+@pytest.mark.full_training
 def test_a_short_training_tells_what_moves_from_what_does_not(run):
     model, network = load_run(run / "weights.safetensors")
     assert network == FLOW_NETWORK
@@ -100,6 +101,7 @@ def test_flow_and_truth_of_a_varied_field_are_those_of_what_it_shows():
     assert len(ways) == 4  # mirrored or not, forwards or backwards
 
 
+@pytest.mark.full_training
 def test_masks_of_a_clip_are_refined_after_a_few_steps():
     torch.manual_seed(0)
     config = vars(NETWORK) | {"components": 4, "width": 8, "input_size": (32, 48)}
@@ -126,6 +128,7 @@ def test_the_tracks_of_a_clip_stay_on_their_objects():
     assert (first > 0.99).any() and (last[first > 0.99] > 0.5).all()
 
 
+@pytest.mark.full_training
 @pytest.mark.parametrize("name", ["gaps_net", "boundary_net"])
 def test_the_networks_of_lrtl_segment_learn_from_their_videos(name, tmp_path):
     train_synthetic(tmp_path / "run", 0, replace(FLOW_NETWORK, network=name), SHORT)
