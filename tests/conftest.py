@@ -37,7 +37,14 @@ from lrtl.train.watching import METRICS
 from tests import memos
 from tests.small import NETWORK, SAMPLES
 
-pytest_plugins = ["tests.tiers", "tests.durations", "tests.warm", "tests.models.random_weights"]
+pytest_plugins = [
+    "tests.tiers",
+    "tests.durations",
+    "tests.records",
+    "tests.skips",
+    "tests.warm",
+    "tests.models.random_weights",
+]
 
 ROOT = Path(__file__).parents[1]
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")

@@ -53,7 +53,7 @@ def test_a_path_adds_its_groups_to_the_core():
         ("files/store.py motion/store.py datasets/layout.py", "compat/test_stored.py"),
         (
             "tracker/long_dis.py motion/excerpts.py settings/excerpts.py",
-            "train/test_excerpts.py test_accuracy.py::test_the_preset_laptop",
+            "train/test_excerpts.py test_accuracy.py::test_the_preset_laptop_begins_as_recorded",
         ),
     ],
 )
@@ -87,8 +87,10 @@ def ci(tmp_path):
     shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
     shutil.copy(ROOT / ".python-version", tmp_path)
     (tools := tmp_path / ".venv/bin").mkdir(parents=True)
-    scripts = {"make": '[ "$1" != "$FAILING" ]', "python": f'cd "{ROOT}"; "{sys.executable}" "$@"'}
+    python = f'[ "$2" = "import cotracker" ] && exit; cd "{ROOT}"; "{sys.executable}" "$@"'
+    scripts = {"make": '[ "$1" != "$FAILING" ]', "python": python}
     scripts |= {name: f"echo /bin/{name}" for name in ("python3.14", "python3.15")}
+    (tmp_path / ".venv/3.15").symlink_to(".")
     for name, script in (
         scripts | dict.fromkeys(["chromium", "firefox", "g++", "pdflatex", "slurmctld"], "")
     ).items():

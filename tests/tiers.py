@@ -2,6 +2,7 @@
 
 A test is `long` if it has that marker. Every long test is also in exactly one of the tiers
 `integration`, `faults` and `slurm`, which are markers, and in at least one of the `GROUPS`.
+Tests that train to a score are a benchmark, which runs only where `-m` names its marker.
 """
 
 import ipaddress
@@ -14,6 +15,7 @@ import pytest
 TESTS = Path(__file__).parent
 SLOW_FIXTURES = {"browser", "checkout", "demo_run", "dinov2_weights", "mirror"}
 TIER_OF_FILE = {"faults/test_faults.py": "faults", "test_slurm.py": "slurm"}
+BENCHMARK = "full_training"
 
 
 class Group(NamedTuple):
@@ -34,7 +36,8 @@ GROUPS = {
         sources="""docs/ mkdocs.yml README.md CHANGELOG.md CONTRIBUTING.md CITATION.cff
             tests/durations.txt tests/parity/README.md""",
         tests="""parity/ test_ground_truth.py test_main.py test_miniature.py test_readme.py
-            test_selection.py test_workflow.py train/test_learning.py workflow/test_adapter.py
+            test_selection.py test_workflow.py train/test_records.py workflow/test_adapter.py
+            motion/trackers/test_cotracker2.py test_makefile.py test_plugins.py
             workflow/test_laptop.py workflow/test_journeys.py::test_a_short_journey
             test_accuracy.py::test_lrtl_segment""",
     ),
@@ -78,13 +81,7 @@ GROUPS = {
             test_own_code.py test_refinement_line.py test_tutorial.py workflow/test_self_training.py
             test_research.py
             compat/test_programs.py workflow/test_annotations_only_score.py
-            test_footage.py::test_self_training_finds_both_men
-            test_footage.py::test_the_network_for_fixed_cameras_beats_its_teacher
-            test_footage.py::test_two_corrected_frames_improve_the_others
-            test_accuracy.py::test_the_preset_laptop
-            test_accuracy.py::test_lrtl_under_the_papers_protocol
-            test_accuracy.py::test_tracks_alone_learn_distinct_masks
-            test_accuracy.py::test_maskformer_learns_by_the_published_recipe""",
+            test_accuracy.py::test_the_preset_laptop_begins_as_recorded""",
     ),
     "gpu": _group(  # the code that the presets `paper` and `gpu` or the device check run on a GPU
         sources="""lrtl/evaluate/ lrtl/inference/ lrtl/losses/ lrtl/machine/ lrtl/masks/
@@ -109,15 +106,20 @@ GROUPS = {
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m selects by the markers
-def pytest_collection_modifyitems(items):
+def pytest_collection_modifyitems(config, items):
     for item in items:
         if not item.path.is_relative_to(TESTS):
             continue
         file = item.path.relative_to(TESTS).as_posix()
         if "mirror" in getattr(item, "fixturenames", ()):
             item.add_marker("real_data")
-        if item.get_closest_marker("long"):
+        if item.get_closest_marker(BENCHMARK):
+            item.add_marker("long")
+        elif item.get_closest_marker("long"):
             item.add_marker(TIER_OF_FILE.get(file, "integration"))
+    if BENCHMARK not in config.getoption("markexpr"):
+        config.hook.pytest_deselected(items=[x for x in items if x.get_closest_marker(BENCHMARK)])
+        items[:] = [item for item in items if not item.get_closest_marker(BENCHMARK)]
 
 
 def pytest_runtest_setup(item):

@@ -27,8 +27,6 @@ jobs:
       - uses: actions/setup-node@v6  # for Biome
         with: {node-version-file: .node-version}
       - run: make .venv/installed
-      # The miniature of the default preset, and the comparisons with its authors' code, use CoTracker.
-      - run: .venv/bin/pip install "$(grep -o 'git+.*' envs/cotracker.yaml)"
       - uses: actions/cache@v5
         id: mirror
         with: {path: resources/mirror, key: davis-and-raft-small}
