@@ -47,7 +47,7 @@ def use_copy(folder):
 
 
 def run():
-    if copy := os.environ.get("LRTL_TEST_COPY"):
+    if (copy := os.environ.get("LRTL_TEST_COPY", str(ROOT))) != str(ROOT):
         use_copy(copy)
     sys.stdout.reconfigure(line_buffering=True, errors="backslashreplace")
     return pkgutil.resolve_name(PROGRAMS[sys.argv[0]])()
