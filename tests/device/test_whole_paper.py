@@ -55,7 +55,35 @@ SMALLER = {
 }
 
 
-def test_the_whole_paper_is_made(checkout, comet, simulated):
+def assert_the_pages_of_a_paper(browser, results, paper):
+    """Open the page of a whole paper and those of its tables, without a network."""
+    errors, parts = [], read_paper(paper).parts
+    with browser.new_page(offline=True) as page:
+        page.on("pageerror", lambda error: errors.append(error))
+        page.on("requestfailed", lambda request: errors.append(request.url))
+        page.goto((results / f"{paper}_paper.html").as_uri())
+        assert page.inner_text("h1") == read_paper(paper).title
+        for part, section in zip(parts, page.locator("section").all()[:-1], strict=True):
+            assert section.locator("h2").inner_text() == f"{part.label}: {part.caption}"
+            assert section.locator("td, img").count() or "Not made" in section.inner_text()
+        widths = page.locator("img").evaluate_all("all => all.map(one => one.naturalWidth)")
+        assert widths and all(widths)
+        assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+        page.get_by_role("link", name="The last section").click()
+        assert page.locator("#differences").bounding_box()["y"] < page.viewport_size["height"]
+
+        for path in [*results.glob("tables/*.html"), *results.glob("davis_*.html")]:
+            page.goto(path.as_uri())
+            assert page.inner_text("h1") and path.stem not in page.inner_text("h1")
+            assert page.locator("dt").all_inner_texts() == page.locator("th").all_inner_texts()
+        page.goto((results / "davis_table.html").as_uri())
+        ours, theirs = (page.locator(f"tbody tr{x}") for x in (":not(.reported)", ".reported"))
+        assert all("measured" in text for text in ours.all_inner_texts())
+        assert ours.count() and theirs.count() and "a paper reports" in page.inner_text("body")
+    assert not errors
+
+
+def test_the_whole_paper_is_made(checkout, comet, simulated, request):
     lay_out_miniature(checkout, comet)
     (checkout / "movi").mkdir()
     write_video(render(read_config()["feasibility"]["video"]), checkout / "movi/0.npz")
@@ -78,4 +106,6 @@ def test_the_whole_paper_is_made(checkout, comet, simulated):
     assert re.findall(r"<h2>([^:<]*):", page) == labels
     assert page.count("data:image/png") == 3 and not re.search(r'(src|href)="(?!data:|#)', page)
     assert "names no scored video of fbms59" in page and "training.steps" in page
+    # Asked for only now, so that the checks above also run without a browser.
+    assert_the_pages_of_a_paper(request.getfixturevalue("browser"), checkout / "results", "lrtl")
     compile_latex([*tables.glob("*.tex"), *checkout.glob("results/*.tex")], checkout)
