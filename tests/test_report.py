@@ -80,6 +80,12 @@ def test_a_table_shows_and_sorts_its_numbers(page, demo_run):
     assert cells.all_inner_texts() == sorted(expected, key=float, reverse=True)
 
 
+def test_a_table_has_a_heading_and_explains_its_columns(page):
+    table = show(page, "Sequences", result="scores")
+    assert table.inner_text("h1") == "Scores on each video of demo"
+    assert table.locator("dd").count() == table.locator("th").count()
+
+
 def test_it_opens_on_its_introduction(page):
     page.set_viewport_size({"width": 1280, "height": 400})
     assert 0 <= page.get_by_text("A network learned without labels").bounding_box()["y"] < 300

@@ -32,7 +32,6 @@ dd {{ margin: 0; }}
 .reported {{ background: #fff3d6; font-style: italic; }}
 tr.reported > :first-child::before {{ content: "paper: "; color: #694200; }}
 td {{ white-space: nowrap; }}
-td:last-child {{ white-space: normal; }}
 video {{ display: block; max-width: 100%; height: 80vh; }}
 </style>
 {body}
@@ -90,7 +89,7 @@ def _table(csv: Path, notes: Sequence[str], legend: Legend) -> str:
         lines += [_opening("tr", is_reported), *(_element("td", cell) for cell in row), "</tr>"]
     lines += ["</tbody></table>", "<h2>Columns</h2>", "<dl>"]
     for name in (name for name in cells if name in legend.columns):
-        lines += [_element("dt", name), _element("dd", legend.columns[name])]
+        lines += [_element("dt", f"{name}:"), _element("dd", legend.columns[name])]
     return "\n".join([*lines, "</dl>", SORT])
 
 

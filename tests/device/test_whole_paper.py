@@ -75,7 +75,10 @@ def assert_the_pages_of_a_paper(browser, results, paper):
         for path in [*results.glob("tables/*.html"), *results.glob("davis_*.html")]:
             page.goto(path.as_uri())
             assert page.inner_text("h1") and path.stem not in page.inner_text("h1")
-            assert page.locator("dt").all_inner_texts() == page.locator("th").all_inner_texts()
+            columns = page.locator("th").all_inner_texts()
+            assert page.locator("dt").all_inner_texts() == [f"{name}:" for name in columns]
+            heights = page.locator("tr").evaluate_all("all => all.map(one => one.offsetHeight)")
+            assert max(heights) < 50  # even with a long note
         page.goto((results / "davis_table.html").as_uri())
         ours, theirs = (page.locator(f"tbody tr{x}") for x in (":not(.reported)", ".reported"))
         assert all("measured" in text for text in ours.all_inner_texts())

@@ -9,5 +9,5 @@ def pages_explain_themselves(tmp_path):
     yield
     for path in tmp_path.rglob("*.html"):
         if "<colgroup>" in (page := path.read_text("utf-8")):
-            assert re.findall("<dt>(.*)</dt>", page) == re.findall("<th>(.*)</th>", page), path
+            assert re.findall("<dt>(.*):</dt>", page) == re.findall("<th>(.*)</th>", page), path
             assert f"<h1>{path.stem}.csv</h1>" not in page
