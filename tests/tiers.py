@@ -39,7 +39,7 @@ GROUPS = {
             test_selection.py test_workflow.py train/test_records.py workflow/test_adapter.py
             motion/trackers/test_cotracker2.py test_makefile.py test_plugins.py
             workflow/test_laptop.py workflow/test_journeys.py::test_a_short_journey
-            test_accuracy.py::test_lrtl_segment""",
+            workflow/test_model.py test_accuracy.py::test_lrtl_segment""",
     ),
     "masks": _group(
         sources="""lrtl/activity/ lrtl/inference/ lrtl/masks/ lrtl/models/ lrtl/objects/
@@ -56,8 +56,7 @@ GROUPS = {
     ),
     "workflow": _group(
         sources="""lrtl/compat/ lrtl/machine/ lrtl/settings/ lrtl/workflow/ lrtl/commands/init.py
-            lrtl/commands/job_server.py lrtl/commands/jobs.py lrtl/commands/joint.py
-            lrtl/commands/plan.py
+            lrtl/commands/job_server.py lrtl/commands/jobs.py lrtl/commands/plan.py
             lrtl/commands/messages.py lrtl/commands/progress.py lrtl/commands/quiet_workflow.py
             lrtl/files/code.py lrtl/files/digests.py lrtl/files/formats.py Snakefile profiles/
             slurm/ workflow/report/ workflow/rules/""",
