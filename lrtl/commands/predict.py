@@ -62,9 +62,8 @@ def predict_paths(
     `objects` and `repeated_frames` are those of the run's project, or of `config.yaml` here.
 
     Args:
-        run: the output folder of an `lrtl segment` call that trained a network, a run's folder, or
-            its weights file. A project stands for its run of lrtl_self_trained, or its only run.
-            Leave it out for the bundled network.
+        run: a project, a run's folder, or its weights file. A project stands for its run of
+            lrtl_self_trained, or its only run. Leave it out for the bundled network.
         paths: images, videos, folders of frames, or folders that hold them at any depth.
         out: the output folder, which is required. It must not contain an input.
         backbone_weights: the pretrained weights of the backbone, in place of a download.

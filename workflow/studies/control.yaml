@@ -1,5 +1,5 @@
 # Side study: LRTL's Table 4 on synthetic videos, with ground-truth trajectories and estimated flow.
-# Status: the paper's order of the rows appears only with the polynomial basis and the track scale.
+# The rows rank as in the paper only with the polynomial basis and the track scale.
 
 experiments:
   # The losses have their published settings, and the masks get no post-processing.

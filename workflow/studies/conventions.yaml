@@ -1,5 +1,5 @@
 # Side study: where the paper's text and the authors' code differ, in training and in merging.
-# Status: `unramped` was scored at preset=cpu. Most rows need a GPU and were never run at full size.
+# Most rows need a GPU, and are untested at full size.
 
 stores:
   tracks:

@@ -1,5 +1,5 @@
 # Side study: other optical flow, and networks from another run or dataset.
-# Status: the rows with RAFT-large and SegTrackv2 were never run on real data.
+# The rows with RAFT-large and SegTrackv2 are untested on real data.
 
 experiments:
   # These run the same proposer on other optical flow.

@@ -1,5 +1,5 @@
 # Side study: the refinement paper's corrector on our proposals, beside the DINOv2 probe.
-# Status: the corrector gains nothing on real video at preset=cpu. refined_dinov2 does at preset=laptop.
+# On real video, `refined_dinov2` gains at preset=laptop. The corrector of preset=cpu gains nothing.
 
 experiments:
   # The corrector is adapted to each video at test time.

@@ -1,5 +1,4 @@
 # Side study: LRTL's Tables 3 and 4 without the proposer and without post-processing.
-# Status: scored at the presets cpu and laptop.
 
 experiments:
   flow_only_plain:
