@@ -27,9 +27,11 @@ nav:
   - Home: index.md
   - Guides:
       - install.md
+      - downloads.md
       - tutorial.md
       - training.md
       - clips.md
+      - inputs.md
       - datasets.md
       - export.md
       - tracks.md
@@ -50,12 +52,19 @@ nav:
       - reference/python.md
       - reference/config.md
       - reference/experiments.md
-      - reference/variants.md
       - reference/formats.md
+      - reference/decoding.md
+      - reference/sources.md
+      - reference/output-folders.md
+      - reference/exports.md
+      - reference/failures.md
+      - reference/papers.md
+      - reference/gpus.md
+      - reference/cache.md
+      - reference/algorithms.md
+      - reference/variants.md
       - reference/defaults.md
-      - reference/negative-results.md
-      - reference/earlier-releases.md
-      - inputs.md
-      - downloads.md
+      - reference/measurements.md
       - reference/glossary.md
+      - reference/earlier-releases.md
   - Project: [CONTRIBUTING.md, CHANGELOG.md]

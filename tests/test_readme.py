@@ -15,6 +15,7 @@ from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 
 GUIDE_NAMES = "install", "clips", "datasets", "export", "tracks", "reproduce", "diagnosis"
+GUIDE_NAMES += "downloads", "reference/papers"
 GUIDES = (
     "README.md",
     *(f"docs/{name}.md" for name in GUIDE_NAMES),

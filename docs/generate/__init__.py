@@ -11,6 +11,7 @@ WITH_FIGURES = (
     "docs/research.md",
     "docs/studies.md",
     "docs/reference/defaults.md",
+    "docs/reference/measurements.md",
 )
 
 

@@ -75,7 +75,7 @@ def read_frames(
     """Yield the frames in `range(first, end, every)`. Damage to other frames does not matter.
 
     Decoding begins at a key frame shortly before `first`, if the format allows that. Frames of a
-    variable rate are neither repeated nor dropped. docs/inputs.md lists the conversions.
+    variable rate are neither repeated nor dropped. See docs/reference/decoding.md.
 
     Args:
         clip: a video, an image or a folder of frames.
