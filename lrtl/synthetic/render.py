@@ -115,6 +115,7 @@ class Scene:
         """
         front = self.front(t, points)
         positions = np.stack([self.carry(front, points, t, s) for s in range(self.length)])
+        positions[t] = points  # rounding could move a point on the border out of its own frame
         limit = np.array(SIZE[::-1])[:, None] - 1
         inside = ((positions >= 0) & (positions <= limit)).all(1)
         seen = np.stack([self.front(s, positions[s]) == front for s in range(self.length)])

@@ -49,3 +49,9 @@ def test_every_preset_trains_and_scores_it_alike():
     presets = config["presets"]
     first, *others = (resolve(config | {"preset": name}, "testbed") for name in presets)
     assert others and all(settings == first for settings in others)
+
+
+def test_a_point_on_the_border_is_visible_in_its_own_frame():
+    top_row = np.stack([np.arange(320.0), np.zeros(320)])
+    positions, visible = testbed.scene(0).tracks(3, top_row)
+    assert visible[3].all() and np.array_equal(positions[3], top_row)
