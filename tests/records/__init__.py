@@ -19,7 +19,7 @@ HERE = Path(__file__).parent
 # Processors round differently. Errors are fractions of the largest recorded value of an array.
 TOLERANCE = 0.03
 GRID = 16, 24
-# Rounding decides whether a point on the border is visible, and one more would change every draw.
+# Rounding can move a track across these thresholds, and one more track would change every draw.
 ALL_TRACKS = {"track_visibility": 0.0, "track_floor": 0.0, "window_survival": 0.0}
 
 
