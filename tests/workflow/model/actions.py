@@ -118,7 +118,7 @@ def calls(**fixed):
 
 CHANGES = st.builds(Change, one_of(*SETTINGS), one_of(1, 2))
 TARGETS = one_of(*[TABLE] * 6, *MASKS, *FLOW)
-RULES = one_of("merge", "flow", "train", "components", "score", "table", "prepare")
+RULES = one_of("merge", "merge", "flow", "train", "components", "score", "table", "prepare")
 
 
 @st.composite
@@ -134,9 +134,21 @@ def busy_calls(draw, **fixed):
 @st.composite
 def interruptions(draw):
     (*before, call), step = draw(busy_calls())
-    stop = Stop(draw(one_of(step, step, step, None)), draw(st.integers(0, 60)), draw(SIGNALS))
+    stop = Stop(
+        draw(one_of(step, step, step, None)),
+        draw(st.integers(0, 12) | st.integers(0, 80)),
+        draw(SIGNALS),
+    )
     after = st.lists(harms(UNFINISHED) | puts(UNFINISHED) | st.just(GoBack()), max_size=2)
     return [*before, call._replace(stop=stop), *draw(after)]
+
+
+@st.composite
+def purges(draw):
+    """Draw a call that is stopped between the chunks of a store, and harm to that store."""
+    before, force = draw(one_of(([Change("width")], None), ([], "flow")))
+    stop = Stop("flow", draw(st.integers(1, 8)), draw(SIGNALS), within=".partial/done/c/")
+    return [*before, draw(calls())._replace(force=force, stop=stop), draw(harms(UNFINISHED[:2]))]
 
 
 @st.composite
@@ -163,11 +175,12 @@ EPISODES = st.one_of(
     in_turn(calls(target=TARGETS, force=st.none() | RULES)),
     in_turn(harms(AREAS)),
     in_turn(harms(AREAS), harms(AREAS), calls(target=TARGETS)),
-    in_turn(puts(AREAS)),
-    in_turn(EDITS, calls()),
+    in_turn(puts(AREAS), puts(AREAS[:3]), CHANGES),
+    in_turn(EDITS, calls(), CHANGES | harms(AREAS[:1])),
     in_turn(BROKEN, CHANGES, calls(keep_going=one_of(True, True, False))),
     interruptions(),
     interruptions().map(list),  # `one_of` would drop the same strategy
+    purges(),
     overlaps(),
 )
 MIN_ACTIONS = 6

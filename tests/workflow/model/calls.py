@@ -46,6 +46,7 @@ class Stop(NamedTuple):
     step: str | None  # None counts from the start of the call
     changes: int
     signal: signal.Signals
+    within: str = ""  # only changes to paths with this text count
 
 
 class Pause(NamedTuple):
@@ -71,7 +72,10 @@ class Jobs:
     def audit(self, event, arguments):
         if not (event in CHANGES or (event == "open" and arguments[2] & os.O_ACCMODE)):
             return
-        if self.stop.step not in (None, *self.begun) or ".snakemake/" in str(arguments[0]):
+        path = str(arguments[0])
+        if ".snakemake/" in path or self.stop.within not in path:
+            return
+        if self.stop.step not in (None, *self.begun):
             return
         self.changes += 1
         if self.changes == self.stop.changes + 1:

@@ -34,7 +34,7 @@ def seconds(change, *targets):
 MERGING, OTHER_FLOW = Change("steady"), Change("width")
 EXAMPLES = {
     "lost_chunk": [
-        Call(FLOW[0], force="flow", stop=Stop("flow", 40, SIGKILL)),
+        Call(FLOW[0], force="flow", stop=Stop("flow", 4, SIGKILL, ".partial/done/c/")),
         delete(UNFINISHED[0]),
     ],
     "two_calls": [
