@@ -123,7 +123,7 @@ def _run(
         os.environ["CUDA_VISIBLE_DEVICES"] = ""
     if not (each and words):
         return _call(words, threads)
-    from lrtl.commands.joint import call_each
+    from lrtl.workflow.joint.running import call_each
 
     is_on_cpu = device == "cpu" or not step_of(words[0]).gpu
     cores = (threads or 1) if is_on_cpu else 1

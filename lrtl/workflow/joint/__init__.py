@@ -8,5 +8,5 @@ sees the jobs of single sequences, and knows nothing of sets.
 - `jobs` divides a joint job into those of its sequences.
 - `inputs` gives the rules their inputs, and `processes` their threads and memory.
 - `nodes` fits Snakemake's jobs to the sequences that the cache has chosen.
-- `lrtl.commands.joint` does the work, inside `lrtl`.
+- `running` does the work, inside `lrtl`.
 """
