@@ -13,6 +13,8 @@ from lrtl.files.runs import CONFIG
 from lrtl.files.whole import sha256_of, sha256_of_folder
 from lrtl.inference.runs import load_run, predict_components
 from lrtl.inference.second_look import look_again
+from lrtl.machine.device import device
+from lrtl.machine.precision import resolve_precision
 from lrtl.models.components import ComponentStore
 from lrtl.models.inputs import input_size
 from lrtl.models.interface import Inputs
@@ -83,6 +85,8 @@ def write_components(
     about |= {"second_look": True} if second_look else {}
     about |= {"originals": frames.originals} if frames.repeats else {}
     about |= {"stored_features": True} if network.stored_features else {}
+    if "features" in network.reads and (mirrored or second_look or not features):
+        about["features_precision"] = resolve_precision("auto", device())  # it encodes frames
     if adapts_to_flow and flow:
         from lrtl.train.segmenter import adapted  # a slow import
 
