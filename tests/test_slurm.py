@@ -14,6 +14,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import yaml
 
 from lrtl.datasets import davis
 from lrtl.files.images import write_mask
@@ -21,7 +22,7 @@ from lrtl.workflow.cache.records import read_record
 from tests.conftest import command_line, edit, environment, repeatable_bytes, snakemake
 from tests.datasets.images import encoded, write_archive
 from tests.failing_jobs import assert_failed, lay_out_rest, run_targets
-from tests.miniature import TABLE, assert_whole_table, lay_out_miniature
+from tests.miniature import MINIATURE, TABLE, assert_whole_table, lay_out_miniature
 from tests.recordings import write_h264
 from tests.workflow.projects import NAME, RUN, add_sequence, lay_out_project
 
@@ -64,7 +65,7 @@ ETC = Path("/run/lrtl-test-slurm")  # only SLURM_CONF leads here
 USUAL_CONF = Path("/etc/slurm/slurm.conf")
 NODE = socket.gethostname().split(".")[0]
 THROUGH_SLURM = "--profile=slurm", "--latency-wait=2"
-pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
+pytestmark = pytest.mark.long
 
 # A tracker and a loss that note their calls. From the sixth, they are slow while `slow` exists.
 SLOW_CODE = """
@@ -221,6 +222,7 @@ def wait_for(condition, seconds: float = 120) -> float:
     return time.monotonic() - start
 
 
+@pytest.mark.fresh_processes
 def test_a_job_that_is_killed_is_a_failed_one(checkout, slurm):
     """By itself, in a group, and of several that share a store."""
     rules = ("train", "prepare", "flow_part")
@@ -284,18 +286,21 @@ def run_out_of_time(folder: Path, rule: str, target: str, seconds: int) -> tuple
     return state_of(first), limits
 
 
+@pytest.mark.fresh_processes
 def test_a_store_that_reaches_its_time_limit_repeats_one_frame(tmp_path, slurm):
     target = f"results/tracks/mine/{NAME}/own_still.zarr"
     state, _ = run_out_of_time(tmp_path, "tracks", target, seconds=2)
     assert state == "TIMEOUT" and len(read(tmp_path / "calls")) == 8 + 1
 
 
+@pytest.mark.fresh_processes
 def test_training_that_reaches_its_time_limit_gets_more_and_repeats_no_step(tmp_path, slurm):
     target = f"{RUN.format('slow_loss')}/weights.safetensors"
     state, (first, second) = run_out_of_time(tmp_path, "train", target, seconds=110)
     assert state == "FAILED" and second == 2 * first and len(read(tmp_path / "calls")) == 20
 
 
+@pytest.mark.fresh_processes
 def test_after_a_killed_snakemake_finished_jobs_count_and_queued_ones_are_cancelled(
     tmp_path, slurm
 ):
@@ -399,11 +404,13 @@ def half_hour_partition(slurm):
     output_of("scontrol", "update", "partition=main", "MaxTime=INFINITE")
 
 
+@pytest.mark.fresh_processes
 def test_the_miniature_of_the_default_preset_through_slurm(
     checkout, half_hour_partition, comet, monkeypatch
 ):
     """One job is cancelled. Another fails once, and only it is submitted again."""
     lay_out_miniature(checkout, comet)
+    (checkout / "config.yaml").write_text(yaml.safe_dump(MINIATURE))
     monkeypatch.setenv("LRTL_DEVICE", "cpu")
     (site := checkout / "site").mkdir()
     (site / "sitecustomize.py").write_text(FAIL_ONCE)
@@ -416,7 +423,7 @@ def test_the_miniature_of_the_default_preset_through_slurm(
     profile.write_text(profile.read_text().replace("- runtime=60", stated))
     run = snakemake(checkout, *THROUGH_SLURM, "--jobs=2", TABLE, config=["preset=paper"])
     assert run.returncode == 0, run.stdout + run.stderr
-    assert_whole_table(checkout)
+    assert_whole_table(checkout, "chained_flow")
     merges = Counter(read(checkout / "merges").split())
     assert merges.pop("lrtl_averaged") == 2 and set(merges.values()) == {1}
     submissions, jobs = run.stderr.count(SUBMITTED), run.stderr.count("Finished jobid")
@@ -437,6 +444,7 @@ def test_a_call_inside_a_job_shows_why_srun_has_failed(tmp_path, slurm, monkeypa
     assert run.returncode and "srun: error: a fault of the site" in run.stderr, run.stderr
 
 
+@pytest.mark.fresh_processes
 def test_a_gpu_job_without_a_gpu_stops_at_once(checkout, slurm, demo_run, monkeypatch):
     for name in ("datasets", "flow"):
         shutil.copytree(demo_run / "results" / name, checkout / "results" / name)
@@ -499,6 +507,7 @@ def test_a_node_runs_only_its_job_with_the_settings_of_its_submission(tmp_path, 
     assert "Nothing to be done" in snakemake(project, "-n", weights, config=config).stdout
 
 
+@pytest.mark.fresh_processes
 def test_masks_and_scores_through_slurm(checkout, slurm, demo_run, monkeypatch):
     """With stand-ins for GPUs, to the bytes of a local run; a training follows below."""
     monkeypatch.setenv("LRTL_DEVICE", "cpu")
@@ -515,6 +524,7 @@ def test_masks_and_scores_through_slurm(checkout, slurm, demo_run, monkeypatch):
     assert "gpu=1" in run.stdout + run.stderr
 
 
+@pytest.mark.fresh_processes
 def test_a_training_outlives_its_node_its_preemption_and_its_cancellation(
     untrained_run, slurm, tmp_path_factory
 ):
