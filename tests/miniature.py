@@ -17,6 +17,7 @@ from lrtl.machine.packages import TRACKER_CODE
 from lrtl.models.dino import DinoKeys
 from lrtl.motion.estimators.raft import Raft, load_raft
 from lrtl.motion.store import FLOW_SCALE, FlowStore, TrackStore
+from lrtl.settings.layers import overlay
 from lrtl.workflow.cache.records import read_record
 from tests.datasets.images import encoded, write_archive
 from tests.motion.helpers import reduced_like_the_authors
@@ -27,15 +28,13 @@ LARGE_SIZE = (200, 352)  # of the frames that stand for those of 1080p
 HAS_COTRACKER = TRACKER_CODE["cotracker"].is_installed()
 TRACKER = "cotracker2" if HAS_COTRACKER else "chained_flow"
 ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
-if HAS_COTRACKER:
-    ROWS += ["flow_only", "tracks_only", "flow_and_tracks"]
 MINIATURE = {
     "mirror": "mirror",
     "sequences": "dog",
     "seeds": [0],
-    "flow": {"size": [128, 224]},
+    "flow": {"size": [128, 224], "updates": 2},
     "tracks": {
-        **{"tracker": TRACKER, "size": [32, 56] if HAS_COTRACKER else [128, 224], "radius": 4},
+        **{"tracker": "chained_flow", "size": [128, 224], "radius": 4},
         "auxiliary": "paper",  # these grids shrink with the frames
     },
     "samples": {
@@ -64,13 +63,17 @@ MINIATURE = {
     "tables": {"davis": ROWS},
     "paper_tables": {"small": {"datasets": ["davis"], "rows": {"U-Net": "small"}}},
 }
+# CoTracker2 takes 40 CPU seconds here, and 220 on a simulated GPU. So few tests overlay this.
+PAPERS_TRACKER = {"tracks": {"tracker": TRACKER, "size": [32, 56], "stride": 8}}
+if not HAS_COTRACKER:
+    PAPERS_TRACKER = {}
 
 
 def lay_out_miniature(folder, comet, names=("dog",)):
     """Write the config, and a mirror with an archive of both sizes and random checkpoints."""
     from transformers import Dinov2Config, Dinov2Model
 
-    (folder / "config.yaml").write_text(yaml.safe_dump(MINIATURE))
+    (folder / "config.yaml").write_text(yaml.safe_dump(overlay(MINIATURE, PAPERS_TRACKER)))
     (mirror := folder / "mirror").mkdir()
     files = {}
     for name, t in product(names, range(FRAMES)):
@@ -125,7 +128,7 @@ def assert_the_curve_scores_the_run(folder, row):
     assert scored.inputs["--affinity_weights 0"] == merged.inputs["--affinity_weights 0"]
 
 
-def assert_whole_table(folder):
+def assert_whole_table(folder, tracker=TRACKER):
     table = pd.read_csv(folder / TABLE).query("source == 'measured'")
     assert table["experiment"].tolist() == ROWS and table["J"].between(0, 100).all()
     scores = table.set_index("experiment")["J"]
@@ -133,7 +136,7 @@ def assert_whole_table(folder):
     assert_the_curve_scores_the_run(folder, table.set_index("experiment").loc["lrtl"])
     assert set(table["network"]) == {"flow_unet", "maskformer_dino"}
     assert_the_flow_is_reduced_from_the_large_frames(folder)
-    tracks = TrackStore.open(folder / f"results/tracks/davis/dog/{TRACKER}.zarr")
+    tracks = TrackStore.open(folder / f"results/tracks/davis/dog/{tracker}.zarr")
     assert tracks.attributes["frames"] == FRAMES and tracks.read(2)[0].std() > 0
     metrics = pd.read_csv(folder / "results/runs/davis/lrtl/seed0/metrics.csv")
     assert len(metrics) == STEPS and metrics[["flow", "trajectory"]].gt(0).any().all()

@@ -1,6 +1,6 @@
 """The miniatures of the presets `paper` and `gpu`, on simulated CUDA devices.
 
-Without CoTracker's code, chained flow takes the tracker's place.
+Only the first runs CoTracker2. In the others, chained flow takes its place.
 """
 
 import shutil
@@ -18,10 +18,12 @@ from PIL import Image
 
 from lrtl.datasets import davis
 from lrtl.files.images import write_mask
+from lrtl.settings.layers import overlay
 from tests.conftest import command_line
 from tests.miniature import (
     HAS_COTRACKER,
     MINIATURE,
+    PAPERS_TRACKER,
     TABLE,
     assert_the_flow_is_reduced_from_the_large_frames,
     lay_out_miniature,
@@ -115,13 +117,14 @@ def kernels_of_a_curve():
     """Name a kernel and its type for each subcommand that a learning curve runs on a GPU."""
     return {
         "flow": ("convolution", "float16"),
-        **({"tracks": ("addmm", "float16")} if HAS_COTRACKER else {}),
         "train": ("convolution_backward", "float32"),
         "score-snapshots": ("native_group_norm", "float32"),
     }
 
 
 def test_the_preset_paper_reaches_its_table(project, simulated):
+    config = overlay(yaml.safe_load((project / "config.yaml").read_text()), PAPERS_TRACKER)
+    (project / "config.yaml").write_text(yaml.safe_dump(config))
     status, said = run_workflow(project, simulated, TABLE, "paper")
     assert status == 0, said
     assert_healthy_training(project, said, "bfloat16")
@@ -130,7 +133,8 @@ def test_the_preset_paper_reaches_its_table(project, simulated):
     assert table.index.tolist() == ROWS and table["J"].between(0, 100).all()
     assert table["J"]["proposals"] > 90 and table["J"]["lrtl_averaged"] > 50, table["J"]
     masks = {"components": ("native_group_norm", "float32"), "merge": ("gelu", "float32")}
-    assert_jobs_used_the_card(simulated, kernels_of_a_curve() | masks)
+    tracks = {"tracks": ("addmm", "float16")} if HAS_COTRACKER else {}
+    assert_jobs_used_the_card(simulated, kernels_of_a_curve() | masks | tracks)
     assert_jobs_used_the_card(simulated, dict.fromkeys(["train", "components"], BACKBONE))
 
 
