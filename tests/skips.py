@@ -8,7 +8,7 @@ import pytest
 
 ALLOWED = {  # a pattern in the skip's message: why the checks go without that requirement
     "LRTL_LONG is not 1": "These download gigabytes. GitHub runs them weekly.",
-    "LRTL_MIRROR has no": "FBMS-59, SegTrackv2 and ECSSD are large, and only their readers differ.",
+    "LRTL_MIRROR has no": "A mirror may lack the large archives, or some of their videos.",
     "LRTL_RELEASED|tapnet is not|AllTracker is not|PIPs.. is not": "No default uses this code.",
     "torchvision does not import": "lrtl does not depend on it; it is only RAFT's reference.",
     "pydensecrf2 is|rerun-sdk is not": "These are extras. GitHub installs them weekly.",
