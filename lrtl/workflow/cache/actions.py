@@ -266,6 +266,8 @@ class Cache:
             if not job.step.is_expensive:  # its record may have been one in advance
                 note_of(job.home).unlink(missing_ok=True)
                 begun_path(job).unlink(missing_ok=True)
+            elif not verdict.kept and (begun := read_json(begun_path(job)) or {}).get("forced"):
+                write_json(begun_path(job), begun | {"forced": False})  # it has finished unseen
 
     def _traced(self, job: Job, record: Record) -> Record:
         """Add a job's own outputs, and the lineage of its inputs, to the lineage of its record."""

@@ -52,6 +52,10 @@ EXAMPLES = {
         *(Call(MASKS[0], force="merge"), MERGING, Call(), GoBack()),
         delete(f"{MASKS[0]}/.record.json"),
     ],
+    "forced_and_finished_unseen": [
+        Call(FLOW[0], force="flow", stop=Stop("flow", 0, SIGKILL, ".record")),
+        *(Call(), delete(FLOW[0]), Call(FLOW[0])),
+    ],
     "purged_masks": [delete(f"{MASKS[0]}/SHA256SUMS"), delete(f"{MASKS[0]}/*.png")],
     "notes_in_a_store_with_a_copy": [Call(FLOW[0], force="flow"), put(FLOW[0]), OTHER_FLOW],
     "store_restored_under_a_call": [
