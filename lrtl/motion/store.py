@@ -59,7 +59,11 @@ class FlowStore(Store):
         index = self.attributes["gaps"].index(gap)
         if not self.is_done(index, frame):
             raise ValueError(f"{self.path} has no flow from frame {frame} at gap {gap}")
-        return self._read("flow", (index, frame)) * np.float32(FLOW_SCALE)
+        flow = self._read("flow", (index, frame))
+        if flow.flat[0] == MISSING:
+            lost = f"{self.path} has lost the flow from frame {frame} at gap {gap}"
+            raise ValueError(f"{lost}; delete the store, and run its rule again")
+        return flow * np.float32(FLOW_SCALE)
 
 
 class TrackStore(Store):

@@ -17,6 +17,7 @@ from lrtl.workflow.jobs import Job
 BOOKKEEPING = (SUMS, RECORD, STAMP, WARNINGS)
 # Unfinished work has no checksums yet. These are the names of its chunks, frames and descriptions.
 WORK_FILE = re.compile(r"\d+|.+\.(json|png|jpg|npz|partial)")
+STORE_FILE = re.compile(r"\d+|zarr\.json|.+\.partial")
 HAVE_WORK_FOLDERS = ("sequence", "flow", "tracks", "features", "components", "masks", "objects")
 
 
@@ -59,8 +60,9 @@ def rescue_from_unfinished(job: Job) -> None:
 
 def rescue_from(work: Path) -> None:
     """Move a user's files from a temporary folder to the kept copies."""
+    own = STORE_FILE if ".zarr" in work.suffixes else WORK_FILE
     for path in _files_in(work) if work.is_relative_to(RESULTS) else ():
-        if not WORK_FILE.fullmatch(path.name):
+        if not own.fullmatch(path.name):
             keep_copy(path)
             path.unlink()
 
