@@ -14,6 +14,7 @@ from torch.utils.data import default_convert
 
 from bench.device.costs import settings
 from lrtl.evaluate.batched import score_components
+from lrtl.machine.compute import Compute
 from lrtl.train.objective import loss_terms
 from lrtl.train.samples import Quads
 from tests.small import LOSSES, SAMPLES
@@ -62,7 +63,7 @@ def test_a_batch_is_built_on_the_device_without_reading_from_it(motions, changes
     samples = replace(SAMPLES, context=5, quads=2, flows_per_image=2, **changes)
     expected, quads = Quads(motions, samples, LOSSES).batch(0, 0), Quads(motions, samples, LOSSES)
     for _ in ("streamed", "resident"):
-        batch = quads.build(default_convert(quads.draw(0, 0)), META)
+        batch = quads.build(default_convert(quads.draw(0, 0)), Compute(META))
         torch.testing.assert_close(
             batch, {k: torch.tensor(v).to(META) for k, v in expected.items()}
         )
