@@ -54,7 +54,7 @@ ALL_REPORTED = "All of these figures are those that a paper reports. None was me
 
 
 class Legend(NamedTuple):
-    """What a reader of a table needs to know."""
+    """The explanations on a table's page."""
 
     heading: str
     columns: Mapping[str, str]  # the meaning of each

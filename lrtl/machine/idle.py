@@ -34,7 +34,7 @@ class Process(NamedTuple):
 
 
 class Survey(NamedTuple):
-    """What `nvidia-smi` reports about all cards of this machine."""
+    """The cards and processes of this machine, according to `nvidia-smi`."""
 
     cards: list[Card]
     processes: list[Process]

@@ -251,7 +251,7 @@ def _ends(values: np.ndarray, path: Path) -> Ends:
 
 
 def _range(pages: list[Ends], clip: Path, say: Say) -> Levels:
-    """What is black and what is white in a clip, by the `_ends` of its deep pages.
+    """The black and white levels of a clip, by the `_ends` of its deep pages.
 
     Where values take half of 16 bits or more these are left as they are.
     """

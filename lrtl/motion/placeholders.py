@@ -24,7 +24,7 @@ def check_positions(
         positions: (T, 2, N) in pixels.
         visible: (T, N) bool.
         size: the height and width of the frames.
-        source: begins the message, and ends in a verb.
+        source: the start of the message, such as "tracks.zarr has".
 
     Raises:
         ValueError: many occluded points have no finite position, or tracks jump to a constant one.

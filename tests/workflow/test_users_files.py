@@ -2,17 +2,25 @@
 
 from pathlib import Path
 
+import pytest
+
 from lrtl.workflow.cache.users_files import rescue_from
 
 
-def test_pictures_and_notes_leave_an_unfinished_store(tmp_path, monkeypatch):
+@pytest.mark.parametrize(
+    ("folder", "own", "users", "masks"),
+    [
+        ("dis.zarr.partial", {"zarr.json", "flow/c/0/1"}, {"plot.png", "flow/notes.json"}, ()),
+        ("a.partial", {"0.png", ".1.partial.png"}, {"plot.png", "0.jpg"}, {"0.png", "1.png"}),
+    ],
+)
+def test_a_users_files_leave_unfinished_work(tmp_path, monkeypatch, folder, own, users, masks):
     monkeypatch.chdir(tmp_path)
-    work = Path("results/flow/mine/a/dis.zarr.partial")
-    own, users = {"zarr.json", "flow/zarr.json", "flow/c/0/1"}, {"plot.png", "flow/notes.json"}
+    work = Path("results/some/mine", folder)
     for name in own | users:
         (work / name).parent.mkdir(parents=True, exist_ok=True)
         (work / name).write_text(name)
-    rescue_from(work)
+    rescue_from(work, masks)
 
     def texts(folder):
         return {path.read_text() for path in folder.rglob("*") if path.is_file()}

@@ -197,8 +197,9 @@ class CoTracker2(CoTracker):
         for frame in self.pyramids.keys() & frames:
             self.pyramids[frame] = self.pyramids.pop(frame)
         kept = max(kept_frames(self.config.radius, self.model.window_len), len({*frames}))
-        for frame in [*self.pyramids][: max(len(self.pyramids) + len(missing) - kept, 0)]:
-            del self.pyramids[frame]
+        while len(self.pyramids) + len(missing) > kept:
+            oldest = next(iter(self.pyramids))
+            del self.pyramids[oldest]
 
         read = partial(read_frame, self.sequence, size=self.size, seen=self.seen)
         with ThreadPoolExecutor(DECODERS, "lrtl-decode") as decoders:

@@ -5,6 +5,7 @@ Checksums decide. A file is lrtl's only if one of them vouches for it.
 
 import filecmp
 import re
+from collections.abc import Collection
 from pathlib import Path
 
 from lrtl.files.digests import digest_of
@@ -18,6 +19,7 @@ BOOKKEEPING = (SUMS, RECORD, STAMP, WARNINGS)
 # Unfinished work has no checksums yet. These are the names of its chunks, frames and descriptions.
 WORK_FILE = re.compile(r"\d+|.+\.(json|png|jpg|npz|partial)")
 STORE_FILE = re.compile(r"\d+|zarr\.json|.+\.partial")
+PICTURES = (".png", ".jpg")
 HAVE_WORK_FOLDERS = ("sequence", "flow", "tracks", "features", "components", "masks", "objects")
 
 
@@ -46,25 +48,35 @@ def is_covered(home: Path, copy: Path) -> bool:
 
 def lacks_masks(job: Job) -> bool:
     """Tell whether a job's folder of masks has none for some frame, as after a purge."""
-    if job.step.output not in ("masks", "objects"):
-        return False
-    about = read_json(Path(job.command.value("sequence"), "sequence.json")) or {}
-    return not all((job.home / f"{frame}.png").exists() for frame in about.get("frames", ()))
+    return not all((job.home / name).exists() for name in _mask_names(job))
 
 
 def rescue_from_unfinished(job: Job) -> None:
     """Move a user's files out of the folders in which a job works."""
     for suffix in ("partial", "whole") if job.step.output in HAVE_WORK_FOLDERS else ():
-        rescue_from(Path(f"{job.home}.{suffix}"))
+        rescue_from(Path(f"{job.home}.{suffix}"), _mask_names(job))
 
 
-def rescue_from(work: Path) -> None:
-    """Move a user's files from a temporary folder to the kept copies."""
+def rescue_from(work: Path, masks: Collection[str] = ()) -> None:
+    """Move a user's files from a temporary folder to the kept copies.
+
+    If the names of the folder's `masks` are known, any other picture in it is the user's.
+    """
     own = STORE_FILE if ".zarr" in work.suffixes else WORK_FILE
     for path in _files_in(work) if work.is_relative_to(RESULTS) else ():
-        if not own.fullmatch(path.name):
+        is_picture = path.suffix in PICTURES and not path.name.startswith(".")
+        is_other_picture = is_picture and bool(masks) and path.name not in masks
+        if is_other_picture or not own.fullmatch(path.name):
             keep_copy(path)
             path.unlink()
+
+
+def _mask_names(job: Job) -> set[str]:
+    """Name the masks that a job writes, if its sequence is there."""
+    if job.step.output not in ("masks", "objects"):
+        return set()
+    about = read_json(Path(job.command.value("sequence"), "sequence.json")) or {}
+    return {f"{frame}.png" for frame in about.get("frames", ())}
 
 
 def _is_changed(job: Job, output: Path) -> bool:

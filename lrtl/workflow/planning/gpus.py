@@ -64,7 +64,7 @@ class Gpus:
 
     @property
     def assumed(self) -> list[str]:
-        """What the choice has assumed, as sentences."""
+        """The assumptions of the choice, as sentences."""
         cards = self.visible.likely
         weighed = [card for card in cards if card in self.used or has_room(card, self.need_gb)]
         said = describe_assumptions(weighed, self.used, self.survey)
