@@ -42,6 +42,7 @@ pytest_plugins = [
     "tests.durations",
     "tests.records",
     "tests.skips",
+    "tests.small_networks",
     "tests.warm",
     "tests.models.random_weights",
 ]

@@ -13,8 +13,10 @@ from typing import NamedTuple
 import cv2
 import snakemake.cli
 
-import lrtl.workflow.setup  # noqa: F401
 from lrtl.settings.layers import ROOT
+from tests.warm.shortcuts import prepare_for_snakemake
+
+prepare_for_snakemake()
 
 CORES = 1
 EXPENSIVE = {

@@ -18,6 +18,10 @@ FOLDER = "LRTL_TEST_MEMOS"  # the variable that names the folder of shared resul
 MIN_LENGTH = 1000  # characters; a shorter text is parsed quickly
 
 
+def shared_folder():
+    return Path(os.environ[FOLDER])
+
+
 def shared(function, folder, key_of=lambda *arguments: arguments):
     """Wrap a function so that all processes share its results."""
 
@@ -50,10 +54,14 @@ def share_parsing():
 
     Every dry run in a new folder would parse them again.
     """
-    folder = Path(os.environ[FOLDER])
-    code._read = shared(code._read, folder, lambda path: (path, path.read_bytes()))
+    folder = shared_folder()
+    code._read = shared(code._read, folder, lambda path: (path, _digest(path)))
     parse = yaml_files.parse_yaml
     yaml_files.parse_yaml = layers.parse_yaml = by_length(parse, shared(parse, folder))
+
+
+def _digest(path):
+    return hashlib.sha1(path.read_bytes()).hexdigest()
 
 
 def fingerprint(value):

@@ -21,6 +21,7 @@ from lrtl.settings.layers import overlay
 from lrtl.workflow.cache.records import read_record
 from tests.datasets.images import encoded, write_archive
 from tests.motion.helpers import reduced_like_the_authors
+from tests.workflow.helpers import save_random_dinov2
 
 TABLE = "results/davis_table.csv"
 FRAMES, STEPS = 5, 2
@@ -63,7 +64,7 @@ MINIATURE = {
     "tables": {"davis": ROWS},
     "paper_tables": {"small": {"datasets": ["davis"], "rows": {"U-Net": "small"}}},
 }
-# CoTracker2 takes 40 CPU seconds here, and 220 on a simulated GPU. So few tests overlay this.
+# CoTracker2 is the slowest part, so few tests overlay this.
 PAPERS_TRACKER = {"tracks": {"tracker": TRACKER, "size": [32, 56], "stride": 8}}
 if not HAS_COTRACKER:
     PAPERS_TRACKER = {}
@@ -71,8 +72,6 @@ if not HAS_COTRACKER:
 
 def lay_out_miniature(folder, comet, names=("dog",)):
     """Write the config, and a mirror with an archive of both sizes and random checkpoints."""
-    from transformers import Dinov2Config, Dinov2Model
-
     (folder / "config.yaml").write_text(yaml.safe_dump(overlay(MINIATURE, PAPERS_TRACKER)))
     (mirror := folder / "mirror").mkdir()
     files = {}
@@ -90,11 +89,7 @@ def lay_out_miniature(folder, comet, names=("dog",)):
         torch.save(build_cotracker(v2=True, window_len=8).state_dict(), mirror / "cotracker2.pth")
     torch.save(DinoKeys("dino_vitb8").state_dict(), mirror / "dino_vitbase8_pretrain.pth")
     torch.save(DinoKeys("dino_vits8").state_dict(), mirror / "dino_deitsmall8_pretrain.pth")
-    # This file has a pinned checksum, so it is put in place and not fetched.
-    weights = folder / "resources/weights"
-    small = Dinov2Config(hidden_size=384, num_attention_heads=6, image_size=518, patch_size=14)
-    Dinov2Model(small).save_pretrained(weights)
-    (weights / "model.safetensors").rename(weights / "dinov2_small.safetensors")
+    save_random_dinov2(folder)  # its file has a pinned checksum, so it is not fetched
 
 
 def assert_the_flow_is_reduced_from_the_large_frames(folder):

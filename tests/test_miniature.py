@@ -20,7 +20,7 @@ from tests.miniature import (
 )
 from tests.parity.inputs import random_state
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("small_networks")]
 
 SMALL_CURVE = "results/learning/davis/small/seed0.csv"
 SMALL_SCORES = "results/scores/davis/small_as_paper/seed0.csv"

@@ -19,6 +19,7 @@ from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 from tests.extending import BLOCK, change, follow, run
 from tests.helpers import install_wheel
+from tests.small_networks import shrunk
 from tests.workflow.helpers import SMALL, save_random_dinov2
 
 pytestmark = pytest.mark.long
@@ -38,6 +39,7 @@ def site(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
+@shrunk()
 def project(site, comet, tmp_path_factory):
     """A project after all tutorials. Its config has all their rows, and `NAME.md` each table."""
     run(parent := tmp_path_factory.mktemp("own"), "lrtl init study", site)
@@ -90,6 +92,7 @@ def test_an_edit_makes_only_its_rows_stale(project, file, old, new, stale):
     assert plan.jobs["tracks"] == 2 * (file == "my_tracker.py")
 
 
+@pytest.mark.usefixtures("small_networks")
 def test_a_stored_run_imports_its_network_only_with_consent(project, site, tmp_path, monkeypatch):
     targets = "results/foreground/davis/head/seed0.csv results/objects/davis/head/seed0/dog"
     run(project, f"snakemake --cores 2 {targets}", site)
@@ -104,6 +107,7 @@ def test_a_stored_run_imports_its_network_only_with_consent(project, site, tmp_p
     assert read_mask(next(tmp_path.glob("photo/*.png"))).shape == (240, 320)
 
 
+@pytest.mark.usefixtures("small_networks")
 def test_a_loop_reads_the_batches(project, site):
     assert follow(project, "Your own training loop", site) == 0
 

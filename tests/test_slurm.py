@@ -97,17 +97,13 @@ SLOW_EXPERIMENTS = """experiments:
     losses: {trajectory_weight: 0, smoothness_weight: 0, custom_loss: 'own:loss', custom_weight: 1}
     network: {input_size: [64, 96]}
 """
-# Notes the experiment of each merge. The first merge of one experiment fails.
-FAIL_ONCE = """
-import os, pathlib, sys
-
-if sys.argv[0].endswith("/lrtl") and sys.argv[1] == "merge":
-    experiment = sys.argv[sys.argv.index("--out") + 1].split("/")[3]
-    with open("merges", "a") as file:
-        print(experiment, file=file)
-    if pathlib.Path("merges").read_text().split().count("lrtl_averaged") == 1:
-        if experiment == "lrtl_averaged":
-            os._exit(1)
+# Notes the experiment of each merge, by its log. The first merge of one experiment fails.
+TEE = """#!/bin/sh
+case "$1" in logs/merge/*)
+    echo "$1" | cut -d / -f 4 >> merges
+    case "$1" in */lrtl_averaged/*) mkdir failed 2>/dev/null && exit 1;; esac
+esac
+exec {tee} "$@"
 """
 # Notes the length of the queue after each submission. It cancels the first of `prepare` at once.
 SBATCH = """#!/bin/sh
@@ -404,7 +400,7 @@ def half_hour_partition(slurm):
     output_of("scontrol", "update", "partition=main", "MaxTime=INFINITE")
 
 
-@pytest.mark.fresh_processes
+@pytest.mark.usefixtures("small_networks")
 def test_the_miniature_of_the_default_preset_through_slurm(
     checkout, half_hour_partition, comet, monkeypatch
 ):
@@ -413,11 +409,10 @@ def test_the_miniature_of_the_default_preset_through_slurm(
     (checkout / "config.yaml").write_text(yaml.safe_dump(MINIATURE))
     monkeypatch.setenv("LRTL_DEVICE", "cpu")
     (site := checkout / "site").mkdir()
-    (site / "sitecustomize.py").write_text(FAIL_ONCE)
-    (site / "sbatch").write_text(SBATCH.format(sbatch=shutil.which("sbatch")))
-    (site / "sbatch").chmod(0o755)
-    for variable in ("PYTHONPATH", "PATH"):
-        monkeypatch.setenv(variable, str(site), prepend=os.pathsep)
+    for name, script in {"sbatch": SBATCH, "tee": TEE}.items():
+        (site / name).write_text(script.format_map({name: shutil.which(name)}))
+        (site / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(site), prepend=os.pathsep)
     profile = checkout / "slurm/config.yaml"
     stated = "- gpu_option=gres\n  - gpu_partition=main\n  - mem_mb_per_cpu=100\n  - runtime=60"
     profile.write_text(profile.read_text().replace("- runtime=60", stated))
@@ -444,7 +439,6 @@ def test_a_call_inside_a_job_shows_why_srun_has_failed(tmp_path, slurm, monkeypa
     assert run.returncode and "srun: error: a fault of the site" in run.stderr, run.stderr
 
 
-@pytest.mark.fresh_processes
 def test_a_gpu_job_without_a_gpu_stops_at_once(checkout, slurm, demo_run, monkeypatch):
     for name in ("datasets", "flow"):
         shutil.copytree(demo_run / "results" / name, checkout / "results" / name)
@@ -507,7 +501,6 @@ def test_a_node_runs_only_its_job_with_the_settings_of_its_submission(tmp_path, 
     assert "Nothing to be done" in snakemake(project, "-n", weights, config=config).stdout
 
 
-@pytest.mark.fresh_processes
 def test_masks_and_scores_through_slurm(checkout, slurm, demo_run, monkeypatch):
     """With stand-ins for GPUs, to the bytes of a local run; a training follows below."""
     monkeypatch.setenv("LRTL_DEVICE", "cpu")

@@ -1,5 +1,8 @@
+import os
+
 import pytest
 
+from tests import warm
 from tests.simulated_cuda import launch, log
 
 
@@ -11,4 +14,7 @@ def simulated(tmp_path_factory, monkeypatch):
     for name in ("LRTL_DEVICE", "CUDA_VISIBLE_DEVICES", "SIMULATED_CUDA_FREE_MIB"):
         monkeypatch.delenv(name, raising=False)
     folder = tmp_path_factory.mktemp("cuda")  # jobs claim cards in TMPDIR, so tests share none
-    return launch.environment() | {"TMPDIR": str(folder), log.FILE: str(folder / "kernels.jsonl")}
+    own = {"TMPDIR": str(folder), log.FILE: str(folder / "kernels.jsonl")}
+    if warm.ADDRESS in os.environ:
+        own[warm.ADDRESS] = warm.start_server(is_simulated=True)
+    return launch.environment() | own

@@ -31,7 +31,7 @@ from tests.miniature import (
 from tests.recordings import walk
 from tests.simulated_cuda import log, waves
 
-pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
+pytestmark = pytest.mark.long
 
 FREEST_CARD, STEPS = "cuda:1", 3
 ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
@@ -122,7 +122,7 @@ def kernels_of_a_curve():
     }
 
 
-def test_the_preset_paper_reaches_its_table(project, simulated):
+def test_the_preset_paper_reaches_its_table(small_networks, project, simulated):
     config = overlay(yaml.safe_load((project / "config.yaml").read_text()), PAPERS_TRACKER)
     (project / "config.yaml").write_text(yaml.safe_dump(config))
     status, said = run_workflow(project, simulated, TABLE, "paper")
@@ -138,7 +138,9 @@ def test_the_preset_paper_reaches_its_table(project, simulated):
     assert_jobs_used_the_card(simulated, dict.fromkeys(["train", "components"], BACKBONE))
 
 
+@pytest.mark.fresh_processes
 def test_the_preset_gpu_reaches_its_curve_after_a_kill(project, simulated):
+    """Its jobs start as a user's do, and its networks have their full size."""
     status, before = run_workflow(project, simulated, CURVE, "gpu", kill_training=True)
     assert status != 0 and (project / f"{RUN}.checkpoint").exists(), before
     status, said = run_workflow(project, simulated, CURVE, "gpu")
@@ -151,7 +153,7 @@ def test_the_preset_gpu_reaches_its_curve_after_a_kill(project, simulated):
 
 
 def test_the_plain_command_keeps_eight_cards_busy_with_one_job_each(
-    checkout, comet, simulated, tmp_path_factory
+    small_networks, checkout, comet, simulated, tmp_path_factory
 ):
     cards = [f"cuda:{index}" for index in range(8)]
     names = davis.SCORED[: len(cards)]
@@ -183,7 +185,9 @@ def test_the_plain_command_keeps_eight_cards_busy_with_one_job_each(
         assert all(one.end < later.start for one, later in pairwise(own))
 
 
-def test_self_training_segments_a_folder_at_the_preset_gpu(project, simulated, comet):
+def test_self_training_segments_a_folder_at_the_preset_gpu(
+    small_networks, project, simulated, comet
+):
     config = yaml.safe_load((project / "config.yaml").read_text())
     config |= {"sequences": None, "datasets": {"mine": {"folder": "data"}}}
     small = {"network": {"input_size": [32, 48]}, "training": {"steps": STEPS}}

@@ -24,7 +24,7 @@ from tests.miniature import (
 from tests.simulated_cuda import log
 from tests.small import read_config
 
-pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("small_networks")]
 
 TABLES = [f"lrtl_table{number}" for number in range(1, 11)]
 SMALLER = {

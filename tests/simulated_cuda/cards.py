@@ -3,7 +3,10 @@
 import os
 
 NAME, CAPABILITY, MEMORY_MIB = "Simulated GPU", (8, 6), 24576
-FREE_MIB = [*map(int, os.environ.get("SIMULATED_CUDA_FREE_MIB", "20000,24000").split(","))]
+
+
+def free_mib() -> list[int]:
+    return [*map(int, os.environ.get("SIMULATED_CUDA_FREE_MIB", "20000,24000").split(","))]
 
 
 def uuid(index: int) -> str:
@@ -14,7 +17,7 @@ def print_query(flag: str) -> None:
     """Answer `nvidia-smi --query-gpu=FIELDS`. No card is divided, and no process is listed."""
     if not flag.startswith("--query-gpu"):
         return
-    for index, free in enumerate(FREE_MIB):
+    for index, free in enumerate(free_mib()):
         card = {"index": index, "name": NAME, "uuid": f"GPU-{uuid(index)}"}
         card |= {"driver_version": "580.65", "compute_cap": "{}.{}".format(*CAPABILITY)}
         card |= {"memory.total": MEMORY_MIB, "memory.free": free}

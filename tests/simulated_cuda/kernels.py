@@ -19,6 +19,7 @@ METADATA = {
 }
 # torch has one kernel for all devices here, which would call into CUDA's libraries.
 ALSO_REPLACED = ("copy_", "convolution", "convolution_backward")
+OTHER_PRODUCTS = {"convolution_backward", "_addmm_activation"}
 
 relabel, attach = torch.ops.simulated.relabel.default, torch.ops.simulated.attach.default
 
@@ -57,7 +58,7 @@ class Kernels:
             compute = operation.overloadpacket
         if base == "_linalg_svd":
             options.pop("driver", None)  # the CPU has no choice
-        if base in rules.PRODUCTS | {"convolution_backward"} and not written:
+        if base in rules.PRODUCTS | OTHER_PRODUCTS and not written:
             compute = partial(_accumulate_in_float, operation)
         if torch.Tag.nondeterministic_seeded in operation.tags:
             compute = partial(self._draw, operation)

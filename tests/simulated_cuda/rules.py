@@ -10,7 +10,7 @@ import torch
 from torch import Tensor
 from torch._ops import OpOverload
 
-from tests.simulated_cuda.cards import FREE_MIB
+from tests.simulated_cuda.cards import free_mib
 
 TAKES_CPU_INDICES = re.compile(r"index|_unsafe_index|index_put_?|_index_put_impl_")
 TAKES_CPU_SCALARS = re.compile(r"(masked_fill|index_fill|fill|where|index_put|_index_put_impl)_?")
@@ -34,9 +34,9 @@ def check(
     """Raise CUDA's error if it would refuse an operation, which writes to some of its arguments."""
     name, tensors = operation.name().removeprefix("aten::"), tensors_of(arguments)
     base = name.partition(".")[0]
-    if device.index >= len(FREE_MIB):
+    if device.index >= len(free_mib()):
         raise RuntimeError("CUDA error: invalid device ordinal")
-    if not FREE_MIB[device.index]:
+    if not free_mib()[device.index]:
         raise RuntimeError("CUDA error: out of memory")
     if base == "copy_":
         return

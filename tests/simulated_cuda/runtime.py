@@ -96,7 +96,7 @@ class Runtime:
         )
 
     def free_and_total_bytes(self, device: Device = None) -> tuple[int, int]:
-        return cards.FREE_MIB[self._index(device)] << 20, cards.MEMORY_MIB << 20
+        return cards.free_mib()[self._index(device)] << 20, cards.MEMORY_MIB << 20
 
     def reset_peak(self, device: Device = None) -> None:
         self.peak.value = self.used.value
@@ -110,7 +110,7 @@ class Runtime:
 
 
 def device_count() -> int:
-    return 0 if os.environ.get("CUDA_VISIBLE_DEVICES") == "" else len(cards.FREE_MIB)
+    return 0 if os.environ.get("CUDA_VISIBLE_DEVICES") == "" else len(cards.free_mib())
 
 
 def _copy_storage(

@@ -32,7 +32,7 @@ def hold(device: str) -> None:
     if is_job and (folder := os.environ.get(FOLDER)):
         note = Path(folder, f"{os.getpid()} {device}")
         note.touch()
-        wave = len(cards.FREE_MIB)
+        wave = len(cards.free_mib())
         awaited = wave * math.ceil(len(os.listdir(folder)) / wave)
         atexit.register(_release, note, awaited, device, time.time())
 

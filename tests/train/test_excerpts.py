@@ -23,6 +23,7 @@ from lrtl.settings.stages import FlowConfig, TracksConfig
 from lrtl.train.segmenter import train_segmenter
 from lrtl.workflow.inputs.paths import Paths
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING, read_config
+from tests.small_networks import shrunk
 from tests.workflow.helpers import save_random_dinov2
 
 THREE = Excerpts.parse("3x0-1-5-6")
@@ -89,6 +90,7 @@ def test_the_even_choice_keeps_the_earlier_excerpts(choice, number, files):
 
 
 @pytest.fixture(scope="module")
+@shrunk()
 def stores(comet, tmp_path_factory):
     """A pan by a pixel a frame, with its complete stores in `all` and its sparse ones in `few`."""
     folder = tmp_path_factory.mktemp("excerpts")

@@ -15,21 +15,28 @@ from pathlib import Path
 
 import pytest
 
+from tests.simulated_cuda import launch
+
 HERE = Path(__file__).parent
 ADDRESS = "LRTL_TEST_SERVER"  # the variable that startup/sitecustomize.py reads
 
 
 @cache
-def start_server():
-    """Start the server of this process, and return its address."""
+def start_server(is_simulated=False):
+    """Start a server of this process, with or without simulated GPUs, and return its address."""
     from lrtl.machine.forks import listen, remove_socket  # needs Linux
 
     with listen() as listener:
         atexit.register(remove_socket, address := listener.getsockname())
         command = [sys.executable, "-P", HERE / "server.py", str(listener.fileno())]
-        server = subprocess.Popen(command, pass_fds=[listener.fileno()], stdin=subprocess.PIPE)
+        server = subprocess.Popen(
+            command,
+            pass_fds=[listener.fileno()],
+            stdin=subprocess.PIPE,
+            env=launch.environment() if is_simulated else None,
+        )
     atexit.register(server.kill)
-    return address
+    return f"{address}:{sys.prefix}"
 
 
 @pytest.hookimpl(wrapper=True)
@@ -40,6 +47,6 @@ def pytest_runtest_protocol(item):
         if "fresh_processes" in markers:
             patch.delenv("GLIBC_TUNABLES", raising=False)  # .ci/run trades memory for speed
         elif "long" in markers and sys.platform == "linux":
-            patch.setenv(ADDRESS, f"{start_server()}:{sys.prefix}")
+            patch.setenv(ADDRESS, start_server())
             patch.setenv("PYTHONPATH", str(HERE / "startup"), prepend=os.pathsep)
         return (yield)

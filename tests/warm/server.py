@@ -3,9 +3,9 @@
 import gc
 import os
 import pkgutil
-import runpy
 import socket
 import sys
+import weakref
 from functools import cache
 from pathlib import Path
 
@@ -14,7 +14,6 @@ from lrtl.machine.forks import serve
 ROOT = Path(__file__).parents[2]
 PROGRAMS = {"lrtl": "lrtl.commands.command_line:run", "snakemake": "snakemake.cli:main"}
 LATE_IMPORTS = (
-    "lrtl.workflow.setup",  # by the Snakefile
     "sklearn.cluster",  # by the normalised cut
     "torch._dynamo",  # by optimisers
 )
@@ -29,9 +28,21 @@ def import_all():
     commands = [command[0] for command in USER_COMMANDS.values()]
     for name in (*PROGRAMS.values(), *RULES.values(), *commands, *LATE_IMPORTS):
         pkgutil.resolve_name(name)
-    runpy.run_path(f"{ROOT}/tests/memos.py")["share_parsing"]()
+    import_tools("tests.memos:share_parsing")()
+    import_tools("tests.warm.shortcuts:prepare_for_snakemake")()
+    import_tools("tests.small_networks")
+    for finaliser in weakref.finalize._registry:  # torch's would take a tenth of a second
+        finaliser.atexit = False
     gc.freeze()
     gc.enable()
+
+
+def import_tools(name):
+    """Import from the tests, but leave the checkout off the path of the commands."""
+    sys.path.append(str(ROOT))
+    found = pkgutil.resolve_name(name)
+    sys.path.pop()
+    return found
 
 
 def admit(_request):
@@ -49,6 +60,7 @@ def use_copy(folder):
 def run():
     if (copy := os.environ.get("LRTL_TEST_COPY", str(ROOT))) != str(ROOT):
         use_copy(copy)
+    sys.modules["tests.small_networks"].shrink_if_asked()
     sys.stdout.reconfigure(line_buffering=True, errors="backslashreplace")
     return pkgutil.resolve_name(PROGRAMS[sys.argv[0]])()
 

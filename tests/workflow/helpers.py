@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from lrtl.models.dino import ARCHITECTURES
 from tests.dry_runs import dry_run
 from tests.models.published import dinov2
 from tests.workflow.projects import lay_out_project
@@ -25,7 +26,8 @@ SMALL = {
 
 def save_random_dinov2(project):
     weights = project / "resources/weights"
-    dinov2(channels=384, depth=12).save_pretrained(weights)
+    architecture = ARCHITECTURES["dinov2_vits14"]
+    dinov2(architecture.channels, architecture.depth).save_pretrained(weights)
     (weights / "model.safetensors").rename(weights / "dinov2_small.safetensors")
 
 

@@ -11,7 +11,7 @@ from tests.conftest import snakemake
 from tests.recordings import walk
 from tests.workflow.helpers import save_random_dinov2
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("small_networks")]
 
 TINY = {
     "folder": "data",

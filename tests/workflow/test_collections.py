@@ -106,6 +106,7 @@ def test_names_stay_text_and_the_settings_of_objects_reach_prediction(tmp_path):
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("small_networks")
 def test_from_a_long_video_to_the_table_of_another_collection(tmp_path):
     def run(target):
         done = snakemake(project, target, config=["preset=laptop"])

@@ -29,9 +29,9 @@ def test_a_short_journey(tmp_path):
     assert_like_a_clean_run(project, tmp_path / "clean")
 
 
-@pytest.mark.parametrize("seed", range(4))
-def test_a_random_journey(tmp_path, seed):
-    travel(project := Project(tmp_path / "first"), random.Random(seed))
+def test_a_random_journey(tmp_path):
+    """This runs the real steps. `test_model.py` draws many more histories, with stand-ins."""
+    travel(project := Project(tmp_path / "first"), random.Random(0))
     print(project.interruptions)
     assert len(project.interruptions) >= len(STAGES) - 1  # a job may end between two looks
     assert_like_a_clean_run(project, tmp_path / "clean")

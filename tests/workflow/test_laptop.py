@@ -27,6 +27,7 @@ SIZES = {"Tom's cat (1)": (180, 320), "007": (150, 100)}
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("small_networks")
 def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_path):
     def table():
         targets = "results/mine_table.csv", "results/runs/mine/lrtl/seed0/foreground.csv"
@@ -67,6 +68,7 @@ def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_p
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("small_networks")
 def test_the_refiner_is_pretrained_and_reads_the_stored_features(checkout, comet):
     small = {"network": {"input_size": [64, 96]}, "training": {"steps": 20, "warmup_steps": 0}}
     config = {"experiments": {"refined_dinov2": {"presets": {"laptop": small}}}}

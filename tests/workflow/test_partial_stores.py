@@ -78,6 +78,7 @@ def lay_out_cars1(project, comet, settings):
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("small_networks")
 def test_large_annotated_frames_have_the_components_of_a_fully_encoded_video(comet, tmp_path):
     """At this size, the features of a whole video are approximated unless told otherwise."""
     lay_out_cars1(tmp_path, comet, SMALL | {"network": {"width": 4, "input_size": [80, 128]}})
@@ -99,6 +100,7 @@ def test_large_annotated_frames_have_the_components_of_a_fully_encoded_video(com
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("small_networks")
 def test_a_score_from_small_annotated_frames_equals_that_from_all(comet, tmp_path):
     lay_out_cars1(tmp_path, comet, SMALL)
     scores, curve = (

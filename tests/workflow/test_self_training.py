@@ -17,7 +17,7 @@ from tests.dry_runs import dry_run
 from tests.recordings import walk
 from tests.workflow.helpers import save_random_dinov2
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("small_networks")]
 
 RUN = "results/runs/mine/lrtl_self_trained/seed0"
 SMALL = {

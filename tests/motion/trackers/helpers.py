@@ -6,11 +6,17 @@ import torch
 
 from bench.shared.cotracker import SEEN, small_model
 
+LAYERS = 2  # of the six of the transformer
+
 
 def real_model(tracker):
     reason = "cotracker is not installed: see docs/reproduce.md"
     pytest.importorskip("cotracker.models.core.cotracker.cotracker3_offline", reason=reason)
-    return small_model(tracker)
+    model = small_model(tracker)
+    for blocks in model.updateformer.children():
+        if isinstance(blocks, torch.nn.ModuleList):
+            del blocks[LAYERS:]
+    return model
 
 
 def predict(model, images, queries, both_ways):

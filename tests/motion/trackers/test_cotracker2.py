@@ -28,11 +28,7 @@ def random_points(count, seed=0):
 
 
 def two_layers():
-    model = real_model("cotracker2")
-    for blocks in model.updateformer.children():
-        if isinstance(blocks, torch.nn.ModuleList):
-            del blocks[2:]
-    return model
+    return real_model("cotracker2")
 
 
 def with_trained_look(model):

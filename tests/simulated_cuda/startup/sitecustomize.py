@@ -38,5 +38,7 @@ def run_path(path: str, *arguments: Any, **options: Any) -> dict[str, Any]:
     return names | {"cuda": "13.0"} if str(path).endswith("torch/version.py") else names
 
 
+if os.environ.get("LRTL_TEST_SERVER"):  # this file hides that one
+    runpy.run_path(str(Path(__file__).parents[2] / "warm/startup/sitecustomize.py"))
 real_run_path, runpy.run_path = runpy.run_path, run_path
 sys.meta_path.insert(0, TorchFinder())

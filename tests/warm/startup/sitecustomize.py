@@ -17,7 +17,7 @@ def call(address, words):
 
 def pass_to_server():
     address, _, prefix = os.environ.get("LRTL_TEST_SERVER", "").partition(":")
-    known = {HERE, ROOT, os.environ.get("LRTL_TEST_COPY")}
+    known = {HERE, ROOT, f"{ROOT}/tests/simulated_cuda/startup", os.environ.get("LRTL_TEST_COPY")}
     if prefix != sys.prefix or {*os.environ["PYTHONPATH"].split(":")} - known:
         return
     match sys.orig_argv[1:]:
