@@ -12,6 +12,13 @@ from lrtl.workflow.cache.users_files import rescue_from
     [
         ("dis.zarr.partial", {"zarr.json", "flow/c/0/1"}, {"plot.png", "flow/notes.json"}, ()),
         ("a.partial", {"0.png", ".1.partial.png"}, {"plot.png", "0.jpg"}, {"0.png", "1.png"}),
+        (
+            "a.partial",
+            {"scene.json", "tracked.npz"},
+            {"notes.json", "a.npz", "my/0.png"},
+            {"0.png"},
+        ),
+        ("a.partial", {"frames/0.jpg", "masks/0.png"}, {"plot.png", "frames/notes.json"}, ()),
     ],
 )
 def test_a_users_files_leave_unfinished_work(tmp_path, monkeypatch, folder, own, users, masks):

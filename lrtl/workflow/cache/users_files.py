@@ -16,10 +16,13 @@ from lrtl.workflow.cache.replacing import RESULTS, keep_copy
 from lrtl.workflow.jobs import Job
 
 BOOKKEEPING = (SUMS, RECORD, STAMP, WARNINGS)
-# Unfinished work has no checksums yet. These are the names of its chunks, frames and descriptions.
-WORK_FILE = re.compile(r"\d+|.+\.(json|png|jpg|npz|partial)")
-STORE_FILE = re.compile(r"\d+|zarr\.json|.+\.partial")
-PICTURES = (".png", ".jpg")
+# Unfinished work has no checksums yet, so its files are known by their paths in its folder.
+STORE_FILES = re.compile(r"(.+/)?(\d+|zarr\.json|.+\.partial)")
+OTHER_FILES = re.compile(
+    r"""frames/.+\.jpg | frames/(repeats|condensed)\.json | masks/.+\.png | sequence\.json
+    | (scene|objects)\.json | tracked\.npz | (.+/)?\..+\.partial\.\w+""",
+    re.VERBOSE,
+)
 HAVE_WORK_FOLDERS = ("sequence", "flow", "tracks", "features", "components", "masks", "objects")
 
 
@@ -58,15 +61,11 @@ def rescue_from_unfinished(job: Job) -> None:
 
 
 def rescue_from(work: Path, masks: Collection[str] = ()) -> None:
-    """Move a user's files from a temporary folder to the kept copies.
-
-    If the names of the folder's `masks` are known, any other picture in it is the user's.
-    """
-    own = STORE_FILE if ".zarr" in work.suffixes else WORK_FILE
+    """Move a user's files from a temporary folder, which may have `masks`, to the kept copies."""
+    own = STORE_FILES if ".zarr" in work.suffixes else OTHER_FILES
     for path in _files_in(work) if work.is_relative_to(RESULTS) else ():
-        is_picture = path.suffix in PICTURES and not path.name.startswith(".")
-        is_other_picture = is_picture and bool(masks) and path.name not in masks
-        if is_other_picture or not own.fullmatch(path.name):
+        name = path.relative_to(work).as_posix()
+        if name not in masks and not own.fullmatch(name):
             keep_copy(path)
             path.unlink()
 

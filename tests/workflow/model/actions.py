@@ -24,6 +24,7 @@ AREAS = [
     *(f"results/{stage}/**/*" for stage in ("scores", "replaced")),
     *("results/**/*", "results/*", "results/**/SHA256SUMS", "results/**/.*", ".snakemake/**/*"),
 ]
+USERS_FILES = ("notes.txt", ".notes", "mine/notes.txt", "notes.json")
 UNFINISHED = [
     "results/**/*.partial/flow/c/**/0",
     "results/**/*.partial/**/*",
@@ -107,7 +108,7 @@ def harms(patterns):
 
 
 def puts(patterns):
-    return st.builds(Put, places(patterns), one_of("notes.txt", ".notes", "mine/notes.txt"))
+    return st.builds(Put, places(patterns), one_of(*USERS_FILES))
 
 
 def calls(**fixed):
