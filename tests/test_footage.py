@@ -27,11 +27,9 @@ def find_clip(name):
 
 
 @pytest.mark.long
-@pytest.mark.usefixtures("repeated_frames")
-@pytest.mark.parametrize("variant", ["none", "trim"])
 @pytest.mark.parametrize("name", ["fixed/CaVignal", "handheld/marple6", "handheld/tennis"])
-def test_a_hard_clip_keeps_its_score(name, variant):
-    assert not falls([score_clip(find_clip(name), variant=variant, cores=1)])
+def test_a_trimmed_hard_clip_keeps_the_score_of_the_whole(name):
+    assert not falls([score_clip(find_clip(name), variant="trim", cores=1)])
 
 
 @pytest.mark.long

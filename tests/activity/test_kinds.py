@@ -49,7 +49,7 @@ def subjects_shown(seed, length, number=3):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(9))
+@pytest.mark.parametrize("seed", [0, 4, 8])  # each gait, and each time of the visit
 def test_a_steady_part_ten_times_as_long_hides_no_subject(seed):
     brief, long = (subjects_shown(seed, length) for length in (50, 500))
     assert min(brief.values()) > 0 and min(long.values()) > 0 and long["animal"] > 1

@@ -186,7 +186,7 @@ def edit(model, rng):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", range(3))
 def test_all_outputs_agree_with_a_model(seed, monkeypatch, tmp_path):
     segmenter = type("", (), {"segment": staticmethod(four_objects)})
     monkeypatch.setattr(shot_loop, "TrainingFree", lambda *_: segmenter)

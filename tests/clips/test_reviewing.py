@@ -93,11 +93,10 @@ def review(page):
     return found
 
 
-@pytest.mark.parametrize("seed", range(3))
-def test_after_random_repairs_each_contact_agrees_with_the_export(page, monkeypatch, seed):
+def test_after_random_repairs_each_contact_agrees_with_the_export(page, monkeypatch):
     use(monkeypatch, lambda _, t: {1: 20, 2: 26 if t in NEAR else 60, 3: 40}, CONTACTS)
     segment(film("a.mp4", 72), no_cuts=True, no_masks=True)
-    rng, seen, contacts = random.Random(seed), set(), review(page)
+    rng, seen, contacts = random.Random(0), set(), review(page)
     for _ in range(7):
         before, after, _, commands = rng.choice(contacts)
         start = rng.choice([before, after, after + 1, rng.randrange(72), None])

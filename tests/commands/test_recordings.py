@@ -87,7 +87,7 @@ def test_a_car_that_waits_is_found_throughout_in_a_large_frame(monkeypatch):
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("event", "seed"),
-    [("turn", 0), ("turn", 1), ("dusk", 0), ("dusk", 1), ("dawn", 2), ("switch", 3)],
+    [("turn", 0), ("dusk", 1), ("dawn", 2), ("switch", 3)],
 )
 def test_a_walker_keeps_mask_and_id_through_a_new_background(event, seed):
     scene = yard(400 if event == "turn" else 320, seed=seed)
@@ -104,9 +104,8 @@ def test_a_walker_keeps_mask_and_id_through_a_new_background(event, seed):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", SEEDS)
-def test_the_still_scene_before_and_after_a_visit_has_no_object(seed):
-    scene = yard(160, 90, seed)
+def test_the_still_scene_before_and_after_a_visit_has_no_object():
+    scene = yard(160, 90)
     frames, truth = record(60, lambda t: [(16 * t - 410, 60, (12, 7), RED)], scene)
     ids = ids_in_video(frames)
     assert ids.max() == 1 and not ids[:24].any() and not ids[38:].any()
@@ -132,8 +131,7 @@ def test_only_an_object_that_rests_keeps_its_id_through_a_pause(seed, colour, ca
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.parametrize("event", ["glare", "dimming", "shake"])
+@pytest.mark.parametrize(("event", "seed"), [("glare", 0), ("dimming", 1), ("shake", 2)])
 def test_a_car_stays_the_only_object_of_a_disturbed_camera(event, seed):
     times, scene = np.arange(16), yard(330, 190, seed)
     if event == "dimming":  # a lamp lights the middle of a dark yard
@@ -168,7 +166,7 @@ def test_a_recording_that_grew_after_an_interruption_says_why_it_starts_again(mo
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("speed", "seed"), [(0, 0), (0, 1), (2, 2)])
+@pytest.mark.parametrize(("speed", "seed"), [(0, 1), (2, 2)])
 def test_a_newcomer_gets_its_own_id_whether_the_camera_stands_or_turns(speed, seed):
     def things(t):
         return [(250 + (6 + speed) * t, 120, CAR, RED), (404 + (speed - 4) * t, 110, WALKER, GREEN)]

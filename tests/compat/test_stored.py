@@ -154,6 +154,7 @@ def test_a_checkpoint_goes_on(work, release, capsys, monkeypatch):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("release", COMMITS[::7])
 def test_a_checkpoint_of_other_settings_does_not(work, capsys):
     lrtl(*[re.sub(r"\b60$", "1", word) for word in command_of(work, "train", "extra/run")])
     assert "resuming" not in capsys.readouterr().out

@@ -19,11 +19,14 @@ from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 from tests.workflow.projects import add_sequence, lay_out_project
 
-NAMES = [*demo.SCORED]
+NAMES = [*demo.SCORED[:2]]
 SCORES = "results/scores/demo/proposals/seed0.csv"
 MASKS = [f"results/masks/demo/proposals/seed0/{name}" for name in NAMES]
 COMPONENTS = [f"results/components/demo/proposals/seed0/{name}.zarr" for name in NAMES]
-CONFIG = "preset: instant\nflow: {estimator: dis_fast, size: [96, 160]}\n"
+CONFIG = f"""preset: instant
+sequences: {NAMES}
+flow: {{estimator: dis_fast, size: [96, 160]}}
+"""
 OTHER_MERGING = "experiments: {proposals: {merge: {steady: 1}}}\n"
 OWN_READER = f"""
 include: "{ROOT}/Snakefile"

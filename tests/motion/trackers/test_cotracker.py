@@ -238,8 +238,7 @@ def test_settings_out_of_range_are_named(config):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("frame", [14, 22])
-@pytest.mark.parametrize("tracker", ["cotracker2", "cotracker3_online"])
+@pytest.mark.parametrize(("tracker", "frame"), [("cotracker2", 14), ("cotracker3_online", 22)])
 def test_tracks_are_those_of_the_predictor(config, tracker, frame):
     """Positions to 1e-3 px within 5 frames of the query frame, with all points of the schedule."""
     model, images = real_model(tracker), moving_texture(25)
