@@ -159,7 +159,7 @@ def test_the_plain_command_keeps_eight_cards_busy_with_one_job_each(
     names = davis.SCORED[: len(cards)]
     lay_out_miniature(checkout, comet, names)
     config = MINIATURE | {"sequences": ",".join(names), "preset": "paper"}
-    config["flow"] = config["flow"] | {"updates": 1, "gaps": [-1, 1]}
+    config["flow"] = config["flow"] | {"updates": 1, "gaps": [-1, 1], "precision": "float32"}
     config["tracks"] = config["tracks"] | {"tracker": "own:Drift", "size": [32, 56]}
     (checkout / "own.py").write_text(QUICK_TRACKER)
     config["samples"] = config["samples"] | {"quad_gaps": [1]}

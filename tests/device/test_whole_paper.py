@@ -28,7 +28,7 @@ pytestmark = [pytest.mark.long, pytest.mark.usefixtures("small_networks")]
 
 TABLES = [f"lrtl_table{number}" for number in range(1, 11)]
 SMALLER = {
-    "flow": {"updates": 2},
+    "flow": {"updates": 2, "precision": "float32"},
     "network": {"input_size": [32, 32]},
     "training": {"workers": 0},
     "tables": {"davis": ["lrtl"]},

@@ -4,6 +4,7 @@ import _sre
 import re
 from importlib import import_module
 
+import snakemake.benchmark
 import snakemake.cli
 import snakemake.workflow
 
@@ -19,6 +20,7 @@ LATE_IMPORTS = (  # by the Snakefile, and by functions that it calls
     "lrtl.workflow.planning.estimates",
     "lrtl.workflow.setup",
 )
+SECONDS_PER_SAMPLE = 5  # of a job's memory; a forked job is no child of Snakemake anyway
 MIN_PATTERN_LENGTH = 100  # characters; a shorter regular expression is compiled quickly
 
 
@@ -26,6 +28,7 @@ def prepare_for_snakemake():
     for name in LATE_IMPORTS:
         import_module(name)
     snakemake.cli.get_argument_parser()  # imports the plugins
+    snakemake.benchmark.BENCHMARK_INTERVAL_SHORT = SECONDS_PER_SAMPLE
     calibration.measure = shared(calibration.measure, shared_folder())
     _share_rules()
     _share_patterns()
