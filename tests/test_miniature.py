@@ -20,7 +20,7 @@ from tests.miniature import (
 )
 from tests.parity.inputs import random_state
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("small_networks")]
+pytestmark = pytest.mark.long
 
 SMALL_CURVE = "results/learning/davis/small/seed0.csv"
 SMALL_SCORES = "results/scores/davis/small_as_paper/seed0.csv"
@@ -32,6 +32,7 @@ def assert_the_curve_ends_with_the_score_of_the_merged_masks(folder):
     assert merged > 50 and last["J_as_paper"] == pytest.approx(merged, abs=0.5)
 
 
+@pytest.mark.usefixtures("small_networks")
 def test_the_default_preset_reaches_its_table(checkout, comet):
     lay_out_miniature(checkout, comet)
     # Unprepared, `dog` is planned at its published length, which preflight refuses on a slow CPU.
