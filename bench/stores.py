@@ -22,7 +22,7 @@ from lrtl.settings.stages import (
     TracksConfig,
 )
 from lrtl.train import resident, samples
-from lrtl.train.loop import Steps
+from lrtl.train.loader import Steps
 from lrtl.train.motions import held
 
 ROOT = Path(__file__).parents[1]

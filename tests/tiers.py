@@ -69,7 +69,7 @@ GROUPS = {
         tests="compat/",
     ),
     "faults": _group(
-        sources="lrtl/files/ lrtl/train/loop.py lrtl/train/metrics.py",
+        sources="lrtl/files/ lrtl/train/loop.py lrtl/train/trainer.py lrtl/train/metrics.py",
         tests="faults/ files/ train/test_loop.py",
     ),
     "training": _group(

@@ -36,7 +36,7 @@ from lrtl.settings.config import read_config
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import SECTIONS
-from lrtl.train import loop
+from lrtl.train import learner
 from lrtl.train.muon import Muon
 from lrtl.train.objective import loss_terms
 
@@ -143,7 +143,7 @@ def shared(changes, archive, *sequences):
 def trace_step(models, objective, batch, training, precision):
     """Trace a training step in which the batch, the optimiser's state and old gradients exist."""
     model = models[0].train()
-    groups = loop.parameter_groups(model, training.weight_decay)
+    groups = learner.parameter_groups(model, training.weight_decay)
     optimizer = Muon(groups) if training.optimizer == "muon" else torch.optim.AdamW(groups)
 
     def forward(*inputs):
@@ -155,8 +155,8 @@ def trace_step(models, objective, batch, training, precision):
         trace.hold(*batch.values())
         for _ in range(2):
             trace.flops = 0
-            loop.take_step(model, optimizer, objective(forward)["loss"], 1e-4, training)
-            loop.update_average(average, model, 0.5)
+            learner.take_step(model, optimizer, objective(forward)["loss"], 1e-4, training)
+            learner.update_average(average, model, 0.5)
     return trace
 
 

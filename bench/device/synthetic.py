@@ -41,6 +41,7 @@ def best_row(call):
     from lrtl.train.runs import network_settings, settings_text
     from lrtl.train.segmenter import train
     from lrtl.train.synthetic import task_of
+    from lrtl.train.task import TrainingTask
 
     shipped = SHIPPED / "proposals/seed0"
     network, training, merge = stages(call, "proposals", "cpu")
@@ -65,7 +66,7 @@ def best_row(call):
         model, draw = NETWORKS[network.network](network), partial(task.draw, network=network)
         about = settings_text({"network": network_settings(network)})
         with stopped_in_time(call) as stop:
-            fit(model, draw, task.objective, training, 0, about, run, stop)
+            fit(model, TrainingTask(draw, task.objective), training, 0, about, run, stop)
     yield "J_trained", score(run, folders, settings), "0 to 100", f"{training.steps} steps, {case}"
 
 

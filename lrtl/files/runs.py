@@ -11,6 +11,7 @@ from lrtl.files.yaml_files import load_yaml
 
 WEIGHTS, CONFIG = "weights.safetensors", "config.yaml"
 FIXED_CAMERA = "fixed_camera.safetensors"  # of a self-trained run; it may hold no tensors
+LOSS_WEIGHTS = "loss.safetensors"  # of a user's loss, if it is a module with any state
 SNAPSHOTS = "snapshots"  # a folder of the run, and the key of its settings that lists their steps
 SNAPSHOT_SUMS = "snapshot_sha256"  # the key with their checksums, by their paths in the run
 CHECKPOINTS = "checkpoints"  # the key that describes the files from which a run was converted

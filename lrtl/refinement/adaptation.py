@@ -37,6 +37,7 @@ from lrtl.refinement.tasks import correction_terms
 from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.runs import network_settings, settings_text, training_settings
+from lrtl.train.task import TrainingTask
 
 LEARNING_RATE, COARSE_LEARNING_RATE = 2e-5, 1e-4  # of a corrector on one video
 Sampler = Callable[[int, int], Batch]  # of a seed and a step
@@ -99,7 +100,8 @@ def adapt_network(
         remedy = "pass a refiner checkpoint, or a layered checkpoint with --flow"
         raise ValueError(f"cannot adapt {start}: its network is {network.network!r}; {remedy}")
     stop = stop_at_sigterm()
-    fit(model, sample, objective, training, seed, settings_text(settings), out, stop)
+    task = TrainingTask(sample, objective)
+    fit(model, task, training, seed, settings_text(settings), out, stop)
 
 
 def predict(

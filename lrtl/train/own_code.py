@@ -1,7 +1,6 @@
 """Check a user's loss and network, so that they fail early and not silently."""
 
 import sys
-from collections.abc import Callable
 from functools import cache, partial
 from inspect import isclass
 
@@ -17,13 +16,15 @@ from lrtl.settings.stages import CELL, LossConfig, NetworkConfig
 
 
 def custom_term(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
-    """Compute a user's loss. If it has parameters of its own, warn once that they stay fixed.
+    """Compute a user's loss. Warn once of parameters that are not trained.
 
     Raises:
         ValueError: it is no scalar, or has no gradient.
     """
     name, masks = unpinned(losses.custom_loss), masks.contiguous()
-    value = _loss(losses.custom_loss, losses.loss_options, masks.device)(masks, batch, losses)
+    loss = _loss(losses.custom_loss, losses.loss_options)
+    module = loss.func.to(masks.device) if isinstance(loss.func, nn.Module) else nn.Module()
+    value = loss(masks, batch, losses)
     if not isinstance(value, Tensor) or value.numel() != 1:
         found = tuple(value.shape) if isinstance(value, Tensor) else type(value).__name__
         raise ValueError(f"{name} returned {found}; return a scalar tensor, such as a mean")
@@ -32,35 +33,44 @@ def custom_term(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> 
             "compute it from the masks, without detach or argmax; for zero, use 0 * masks.sum()"
         )
         raise ValueError(f"{name} has no gradient; {remedy}")
-    if _has_parameters(value, masks):
+    if _has_parameters(value, masks, {*module.parameters()}):
         _warn_of_parameters(name)
     return value.reshape(())
+
+
+def start_loss(losses: LossConfig) -> nn.Module | None:
+    """Build a user's loss anew for a run, and return it if it is a module."""
+    _loss.cache_clear()
+    if not losses.custom_weight:
+        return None
+    found = _loss(losses.custom_loss, losses.loss_options).func
+    return found if isinstance(found, nn.Module) else None
 
 
 @cache
 def _warn_of_parameters(name: str) -> None:
     print(
-        f"Warning: the parameters of {name} stay fixed, because only the network is trained. To "
-        "train them, make them part of your own network. requires_grad_(False) ends this warning.",
+        f"Warning: some parameters of {name} stay fixed. To train them, make the loss an "
+        "nn.Module that holds them. requires_grad_(False) ends this warning.",
         file=sys.stderr,
     )
 
 
 @cache  # so that an edit during a run does not end it
-def _loss(name: str, options: str, where: torch.device) -> Callable[..., Tensor]:
+def _loss(name: str, options: str) -> partial[Tensor]:
     """Load a function, which gets the options in each call, or build a class from them."""
     found, given = load_custom(name), read_options(options)
     found, given = (found(**given), {}) if isclass(found) else (found, given)
-    return partial(found.to(where) if isinstance(found, nn.Module) else found, **given)
+    return partial(found, **given)
 
 
-def _has_parameters(value: Tensor, masks: Tensor) -> bool:
-    """Tell whether a gradient would reach any tensor other than through the masks."""
+def _has_parameters(value: Tensor, masks: Tensor, trained: set[Tensor]) -> bool:
+    """Tell whether a gradient would reach any tensor but `trained`, and not through the masks."""
     waiting, seen = [value.grad_fn], {None, masks.grad_fn}
     while waiting:
         if (node := waiting.pop()) is not None and node not in seen:
             seen.add(node)
-            if getattr(node, "variable", masks) is not masks:
+            if getattr(node, "variable", masks) not in {masks, *trained}:
                 return True
             waiting += [earlier for earlier, _ in node.next_functions]
     return False

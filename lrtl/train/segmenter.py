@@ -34,10 +34,11 @@ from lrtl.train.loader import to_device
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.motions import held, open_motions
 from lrtl.train.objective import loss_terms
-from lrtl.train.own_code import rehearse
+from lrtl.train.own_code import rehearse, start_loss
 from lrtl.train.runs import network_settings, settings_text, training_settings
 from lrtl.train.samples import Motion, Quads
 from lrtl.train.survey import survey
+from lrtl.train.task import TrainingTask
 from lrtl.train.views import Views
 
 
@@ -163,21 +164,8 @@ def train(
         first = (quads.draw(seed, step) for step in range(min(BATCHES, training.steps)))
         return judge_network(trained, (build(default_convert(one), compute) for one in first))
 
-    text = settings_text(settings)
-    fit(
-        model,
-        draw,
-        objective,
-        training,
-        seed,
-        text,
-        out,
-        stop,
-        keeps_snapshots=True,
-        judge=judge,
-        shows_masks=True,
-        build=build,
-    )
+    task = TrainingTask(draw, objective, build, judge, start_loss(losses), is_segmenter=True)
+    fit(model, task, training, seed, settings_text(settings), out, stop)
 
 
 def adapted(

@@ -44,6 +44,7 @@ from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.motions import HELD_BYTES
 from lrtl.train.own_code import rehearse
 from lrtl.train.runs import network_settings, save_weights, settings_text, training_settings
+from lrtl.train.task import TrainingTask
 from lrtl.train.teachers import weigh_teachers
 
 OUTRANKED_WEIGHT = 0.02  # of pseudo-labels beside corrections; it keeps what those do not show
@@ -181,18 +182,7 @@ def self_train(
         return {"loss": losses.target_weight * (terms["target"] + terms["dice"])} | terms
 
     text, stop = settings_text(settings), stop_at_sigterm()
-    fit(
-        model,
-        draw,
-        objective,
-        training,
-        seed,
-        text,
-        out,
-        stop,
-        keeps_snapshots=True,
-        shows_masks=True,
-    )
+    fit(model, TrainingTask(draw, objective, is_segmenter=True), training, seed, text, out, stop)
     small = nn.Module()
     if fixed_camera_steps:
         model, applied = load_run(out / WEIGHTS, network.backbone_weights)

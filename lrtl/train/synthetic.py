@@ -13,6 +13,7 @@ from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.settings.types import require
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.runs import network_settings, settings_text, training_settings
+from lrtl.train.task import TrainingTask
 
 
 def train_synthetic(out: Path, seed: int, network: NetworkConfig, training: TrainConfig) -> None:
@@ -46,7 +47,8 @@ def train_synthetic(out: Path, seed: int, network: NetworkConfig, training: Trai
     def draw(seed: int, step: int) -> Batch:
         return task.draw(seed, step, network)
 
-    fit(model, draw, task.objective, training, seed, settings_text(settings), out, stop)
+    text = settings_text(settings)
+    fit(model, TrainingTask(draw, task.objective), training, seed, text, out, stop)
 
 
 def task_of(network: str) -> Task:

@@ -135,7 +135,7 @@ def not_a_number(whole: Undisturbed, stage: Stage, folder: Path, rng: random.Ran
 def diverging(whole: Undisturbed, stage: Stage, folder: Path, rng: random.Random) -> Outcome:
     """A learning rate at which the loss diverges; then the right one."""
     whole.give_inputs(stage, folder)
-    status, printed, _ = Job(folder, stage, {"lrtl.train.loop.learning_rate": _enormous}).end()
+    status, printed, _ = Job(folder, stage, {"lrtl.train.learner.learning_rate": _enormous}).end()
     return whole.after_refusal(stage, folder, (status, printed, 0), stage.products)
 
 

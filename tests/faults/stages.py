@@ -146,7 +146,7 @@ _REFINEMENT = (
             ("network", "training"),
             (),
             (network,),
-            "lrtl.train.loop.take_step",
+            "lrtl.train.learner.take_step",
             changed={"network": _SMALL | {"network": network}, "training": _BRIEF},
         )
         for network in ("layered", "refiner_descriptors")
@@ -158,7 +158,7 @@ _REFINEMENT = (
         ("training",),
         ("refiner_descriptors", SEQUENCE, BOXES),
         ("adapted",),
-        "lrtl.train.loop.take_step",
+        "lrtl.train.learner.take_step",
         changed={"training": _BRIEF},
     ),
     Stage(

@@ -11,7 +11,7 @@ from lrtl.motion.importing import import_flow, import_tracks
 from lrtl.motion.parts import Part
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.stages import FlowConfig, LossConfig, SamplesConfig, TracksConfig, TrainConfig
-from lrtl.train.loop import ema_decay, learning_rate
+from lrtl.train.learner import ema_decay, learning_rate
 from lrtl.train.objective import loss_terms
 from lrtl.train.samples import Motion, Quads
 from tests.parity import inputs

@@ -11,6 +11,7 @@ import yaml
 from lrtl.train.collapse import find_collapse, mask_statistics
 from lrtl.train.loop import fit
 from lrtl.train.segmenter import train
+from lrtl.train.task import TrainingTask
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.planning.notices import warn_of_collapses
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
@@ -90,7 +91,7 @@ def test_the_first_collapse_is_named_once_in_each_log_and_below_the_table(tmp_pa
             "largest": torch.tensor(0.5),
         }
 
-    arguments = torch.nn.Linear(2, 2), batch, objective, training, 0, "a: 1\n", run
+    arguments = torch.nn.Linear(2, 2), TrainingTask(batch, objective), training, 0, "a: 1\n", run
     with pytest.raises(InterruptedError):
         fit(*arguments, stop)
     log = capsys.readouterr().err

@@ -6,6 +6,7 @@ import torch
 
 from lrtl.train.explained import SIZE, explained_flow, judge_network
 from lrtl.train.loop import fit
+from lrtl.train.task import TrainingTask
 from tests.small import TRAINING
 from tests.train.helpers import warn_below_the_table
 
@@ -53,8 +54,10 @@ def test_the_log_and_the_workflow_name_a_failed_run(tmp_path, capsys, first, fai
     def objective(forward, batch, _step):
         return {"loss": 0 * forward(batch["frames"]).sum()}
 
-    arguments = model, lambda *_: batch, objective, TRAINING, 0, "a: 1\n", run
-    fit(*arguments, judge=lambda trained, _: judge_network(trained, [batch]))
+    task = TrainingTask(
+        lambda *_: batch, objective, judge=lambda trained, _: judge_network(trained, [batch])
+    )
+    fit(model, task, TRAINING, 0, "a: 1\n", run)
     warn_below_the_table(run)
     for text in capsys.readouterr():
         assert (f"{run} may have failed: its masks explain only" in text) == fails

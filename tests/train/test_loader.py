@@ -15,6 +15,7 @@ from torch import nn
 
 from lrtl.train import loader, loop
 from lrtl.train.loader import Steps, read_ahead
+from lrtl.train.task import TrainingTask
 from tests.conftest import repeatable_bytes
 from tests.small import TRAINING
 
@@ -31,7 +32,7 @@ def squares(forward, batch, _step):
 
 def train(out, batch=draw, workers=2, stop=None, objective=squares):
     training = replace(TRAINING, workers=workers)
-    loop.fit(deepcopy(MODEL), batch, objective, training, 0, "a: 1\n", out, stop)
+    loop.fit(deepcopy(MODEL), TrainingTask(batch, objective), training, 0, "a: 1\n", out, stop)
     return [repeatable_bytes(out / name) for name in ("weights.safetensors", "metrics.csv")]
 
 

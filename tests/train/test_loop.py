@@ -22,9 +22,9 @@ from lrtl.machine import precision
 from lrtl.settings.flags import to_flags
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import NetworkConfig
+from lrtl.train import learner, segmenter
 from lrtl.train import loop as module
-from lrtl.train import segmenter
-from lrtl.train.loop import (
+from lrtl.train.learner import (
     ema_decay,
     learning_rate,
     parameter_groups,
@@ -34,6 +34,7 @@ from lrtl.train.loop import (
 from lrtl.train.runs import network_settings, save_run, settings_text
 from lrtl.train.samples import Motion
 from lrtl.train.segmenter import train
+from lrtl.train.task import TrainingTask
 from tests.conftest import repeatable_bytes
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
 from tests.train.helpers import count_steps, kill
@@ -61,7 +62,14 @@ def test_what_is_loaded_learns_as_what_is_new(tmp_path):
 
     once = replace(TRAINING, steps=1)
     for seed in (0, 1):
-        module.fit(deepcopy(model), given, objective, once, seed, "a: 1\n", tmp_path / str(seed))
+        module.fit(
+            deepcopy(model),
+            TrainingTask(given, objective),
+            once,
+            seed,
+            "a: 1\n",
+            tmp_path / str(seed),
+        )
     dropped = [values == 0 for values in seen]
     assert all(100 < part.sum() < 300 for part in dropped)
     assert (dropped[0] != dropped[1]).any()  # seeds differ in that, too
@@ -127,8 +135,8 @@ def test_a_checkpoint_of_other_settings_is_not_resumed(motions, tmp_path, monkey
     def stop(*arguments):
         raise KeyboardInterrupt
 
-    saved = module.update_average
-    monkeypatch.setattr(module, "update_average", lambda *a: saved(*a) if a[2] == 0 else stop())
+    saved = learner.update_average
+    monkeypatch.setattr(learner, "update_average", lambda *a: saved(*a) if a[2] == 0 else stop())
     with pytest.raises(KeyboardInterrupt):
         train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, out)
     monkeypatch.undo()
@@ -372,7 +380,7 @@ def test_passes_are_in_the_precision_asked_for(tmp_path, name, used):
         return {"loss": found.float().square().mean()}
 
     once = replace(TRAINING, steps=1, precision=name)
-    module.fit(nn.Linear(4, 4), draw, objective, once, 0, "a: 1\n", tmp_path / name)
+    module.fit(nn.Linear(4, 4), TrainingTask(draw, objective), once, 0, "a: 1\n", tmp_path / name)
     assert seen == [used]
 
 
@@ -425,7 +433,7 @@ def test_weights_are_averaged_as_released(warmup, every):
 @pytest.mark.long
 def test_a_training_averages_after_its_first_step_and_every_so_many(motions, tmp_path, monkeypatch):
     decays = []
-    monkeypatch.setattr("lrtl.train.loop.update_average", lambda *a: decays.append(a[2]))
+    monkeypatch.setattr("lrtl.train.learner.update_average", lambda *a: decays.append(a[2]))
     training = replace(TRAINING, steps=12, ema_warmup=4, ema_every=2)
     train(motions, SAMPLES, NETWORK, LOSSES, training, 0, tmp_path / "run")
     expected = [1 - (1 + n - 4) ** -0.6667 if n > 6 else 0 for n in range(0, 12, 2)]

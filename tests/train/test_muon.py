@@ -9,8 +9,10 @@ import pytest
 import torch
 from torch import nn
 
-from lrtl.train.loop import fit, parameter_groups
+from lrtl.train.learner import parameter_groups
+from lrtl.train.loop import fit
 from lrtl.train.muon import Muon, orthogonalised
+from lrtl.train.task import TrainingTask
 from tests.small import TRAINING
 
 
@@ -56,7 +58,15 @@ def test_a_stopped_run_goes_on_to_the_same_bytes(tmp_path):
 
     def weights(name, optimizer, stop=None) -> bytes:
         training = replace(TRAINING, optimizer=optimizer)
-        fit(deepcopy(model), batch, objective, training, 0, "a: 1\n", tmp_path / name, stop)
+        fit(
+            deepcopy(model),
+            TrainingTask(batch, objective),
+            training,
+            0,
+            "a: 1\n",
+            tmp_path / name,
+            stop,
+        )
         return (tmp_path / name / "weights.safetensors").read_bytes()
 
     with pytest.raises(InterruptedError, match="step 7"):

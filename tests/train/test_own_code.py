@@ -8,6 +8,7 @@ from textwrap import dedent
 import numpy as np
 import pytest
 import torch
+from safetensors.torch import load_file
 from torch import nn
 
 from lrtl.files.user_code import code_digest
@@ -15,10 +16,13 @@ from lrtl.models.building import build_network, copy_network, start_training
 from lrtl.motion.own_tracker import OwnTracker
 from lrtl.settings.custom import pinned, upgraded, why_missing
 from lrtl.settings.resolve import resolve
+from lrtl.train.learner import learning_rate
 from lrtl.train.metrics import read_metrics
 from lrtl.train.own_code import custom_term, rehearse
-from tests.conftest import tracks_config
-from tests.small import LOSSES, NETWORK, read_config
+from lrtl.train.segmenter import train
+from tests.conftest import assert_same_bytes, tracks_config
+from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING, read_config
+from tests.train.helpers import count_steps, kill
 
 NUMBERS = count()
 
@@ -57,11 +61,49 @@ def test_a_function_and_a_class_get_their_options(own):
     assert term(own(SCALED), scale=4.0) == 2
 
 
-@pytest.mark.parametrize("learns", [False, True])
-def test_the_parameters_of_a_loss_are_named_once(own, capsys, learns):
-    name = own(SCALED)
-    assert [term(name, scale=4.0, learns=learns) for _ in range(2)] == [2, 2]
-    assert capsys.readouterr().err.count(f"parameters of {name} stay fixed") == learns
+OUTSIDE = """
+    scale = nn.Parameter(torch.tensor(4.0))
+    def it(masks, batch, config, **_):
+        return scale * masks.mean()
+"""
+
+
+@pytest.mark.parametrize(("code", "warnings"), [(SCALED, 0), (OUTSIDE, 1)])
+def test_parameters_outside_a_module_are_named_once(own, capsys, code, warnings):
+    name = own(code)
+    assert [term(name, scale=4.0, learns=True) for _ in range(2)] == [2, 2]
+    assert capsys.readouterr().err.count(f"parameters of {name} stay fixed") == warnings
+
+
+LEARNED = """
+    class it(nn.Module):
+        def __init__(self):
+            super().__init__()
+            self.head = nn.Sequential(nn.BatchNorm2d(1), nn.Dropout(0.5), nn.Conv2d(1, 1, 1))
+            self.level = nn.Parameter(torch.tensor(0.0))
+            self.fixed = nn.Parameter(torch.tensor(2.0), requires_grad=False)
+        def forward(self, masks, batch, config):
+            return self.head(masks[:, :1]).square().mean() + (self.level - self.fixed) ** 2
+"""
+
+
+@pytest.mark.long
+def test_a_module_is_trained_and_resumes_bit_for_bit(own, motions, tmp_path, monkeypatch):
+    losses = replace(LOSSES, custom_loss=own(LEARNED), custom_weight=1.0)
+    stages = motions, SAMPLES, NETWORK, losses, TRAINING, 0
+    train(*stages, tmp_path / "whole")
+    steps = count_steps(monkeypatch, kill)
+    with pytest.raises(KeyboardInterrupt):
+        train(*stages, tmp_path / "killed")
+    train(*stages, tmp_path / "killed")
+    assert len(steps) == 8 + TRAINING.steps - TRAINING.checkpoint_every
+    assert_same_bytes(tmp_path / "whole", tmp_path / "killed")
+
+    state = load_file(tmp_path / "whole/loss.safetensors")
+    # While a gradient hardly changes, each step of Adam is as long as its learning rate.
+    rates = [learning_rate(step, TRAINING) for step in range(TRAINING.steps)]
+    assert state["level"].item() == pytest.approx(sum(rates), rel=0.05)
+    assert state["fixed"] == 2 and state["head.0.num_batches_tracked"] == TRAINING.steps
 
 
 def test_options_belong_to_the_code_that_they_were_stated_for():

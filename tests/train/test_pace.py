@@ -13,7 +13,9 @@ from lrtl.files.runs import growing_metrics
 from lrtl.machine import precision
 from lrtl.machine.compute import Compute
 from lrtl.train import metrics
-from lrtl.train.loop import Trainer, fit
+from lrtl.train.learner import Learner
+from lrtl.train.loop import fit
+from lrtl.train.task import TrainingTask
 from lrtl.train.watching import Watcher
 from tests.small import TRAINING
 
@@ -32,7 +34,7 @@ def test_a_run_reports_its_wait_and_warns_once(tmp_path, monkeypatch, capsys, re
         return {"loss": forward(batch["x"]).square().mean()}
 
     training = replace(TRAINING, steps=12, checkpoint_every=3, workers=0)
-    fit(nn.Linear(4, 1), draw, objective, training, 0, "a: 1\n", tmp_path / "run")
+    fit(nn.Linear(4, 1), TrainingTask(draw, objective), training, 0, "a: 1\n", tmp_path / "run")
     rows, (said, warned) = pd.read_csv(tmp_path / "run/metrics.csv"), capsys.readouterr()
     assert rows["steps_per_second"].tolist() == 12 * [0.1]
     assert rows["waiting"].tolist() == 12 * [reading / 10]
@@ -66,14 +68,14 @@ class Probe(torch.autograd.Function):
 @pytest.mark.parametrize("allows_tf32", [False, True])
 def test_only_the_network_may_use_tf32(allows_tf32):
     model, in_network, in_loss = nn.Linear(4, 1), [], []
-    trainer = Trainer(model, TRAINING, Compute(torch.device("cpu")))
-    assert not trainer.allows_tf32
-    trainer.allows_tf32 = allows_tf32
+    learner = Learner(model, TRAINING, Compute(torch.device("cpu")))
+    assert not learner.allows_tf32
+    learner.allows_tf32 = allows_tf32
     model.register_forward_hook(lambda _model, _inputs, output: Probe.apply(output, in_network))
 
     def objective(forward, batch, _step):
         return {"loss": Probe.apply(forward(batch["x"]), in_loss).sum()}
 
-    trainer.descend(trainer.losses(objective, {"x": torch.ones(1, 4)}, 0, 0), 0)
+    learner.descend(learner.losses(objective, {"x": torch.ones(1, 4)}, 0, 0), 0)
     assert (in_network, in_loss) == (2 * [allows_tf32], [False, False])
     assert not precision._tf32_blocks

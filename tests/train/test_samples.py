@@ -13,7 +13,7 @@ from lrtl.losses import flow_loss
 from lrtl.motion.reading import read_flow, read_tracks
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
-from lrtl.train.loop import Steps, read_ahead
+from lrtl.train.loader import Steps, read_ahead
 from lrtl.train.objective import loss_terms
 from lrtl.train.samples import Image, Motion, Quads, read_targets
 from tests.conftest import in_frame, tracks_config
