@@ -2,6 +2,7 @@
 
 import _sre
 import re
+from functools import wraps
 from importlib import import_module
 
 import snakemake.benchmark
@@ -29,7 +30,8 @@ def prepare_for_snakemake():
         import_module(name)
     snakemake.cli.get_argument_parser()  # imports the plugins
     snakemake.benchmark.BENCHMARK_INTERVAL_SHORT = SECONDS_PER_SAMPLE
-    calibration.measure = shared(calibration.measure, shared_folder())
+    measure = calibration.measure
+    calibration.measure = wraps(measure.__wrapped__)(shared(measure, shared_folder()))
     _share_rules()
     _share_patterns()
 
