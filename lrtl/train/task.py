@@ -1,4 +1,4 @@
-"""What a network is trained on: its batches, its objective, and the verdict on the result."""
+"""The batches and the objective of a training run, and the check of the trained network."""
 
 from collections.abc import Callable
 from typing import Any, NamedTuple

@@ -98,19 +98,19 @@ class Trainer:
     def write_run(self) -> None:
         """Judge the trained network, and write the run's folder."""
         average, task = self.learner.average, self.task
-        verdict: dict[str, Any] = {}
+        findings: dict[str, Any] = {}
         if self.collapse:
-            verdict = {"collapse": self.collapse}
+            findings = {"collapse": self.collapse}
         elif task.judge:
-            verdict = task.judge(average, self.learner.compute)
+            findings = task.judge(average, self.learner.compute)
         write_csv(pd.DataFrame(self.metrics), self.out / METRICS)
         snapshots = self.snapshots.publish() if task.is_segmenter else {}
-        if "failure" in verdict:
-            print(f"Warning: {self.out} may have failed: {verdict['failure']}", file=sys.stderr)
+        if "failure" in findings:
+            print(f"Warning: {self.out} may have failed: {findings['failure']}", file=sys.stderr)
         remove_if_recorded(self.out / LOSS_WEIGHTS)
         if task.loss is not None and task.loss.state_dict():
             save_weights(self.out / LOSS_WEIGHTS, task.loss)
-        outcome = {"computed_in": self.precisions} | snapshots | verdict
+        outcome = {"computed_in": self.precisions} | snapshots | findings
         save_run(self.out, average, self.settings + settings_text(outcome))
 
     def close(self) -> None:

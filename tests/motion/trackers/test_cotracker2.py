@@ -27,10 +27,6 @@ def random_points(count, seed=0):
     return generator.uniform([[0], [0]], [[159], [119]], (2, count)).astype(np.float32)
 
 
-def two_layers():
-    return real_model("cotracker2")
-
-
 def with_trained_look(model):
     """Give all biases and norms values, and make half of the points invisible."""
     with torch.no_grad():
@@ -75,7 +71,7 @@ def test_packed_points_attend_only_to_their_own_frames(points):
     [(13, 0, 7), (17, 9, 13), (14, 13, 1), (9, 4, 5), (6, 1, 3), (5, 4, 11)],
 )
 def test_tracks_are_those_of_the_published_model(frames, frame, points):
-    model, images = with_trained_look(two_layers()), moving_texture(frames)
+    model, images = with_trained_look(real_model("cotracker2")), moving_texture(frames)
     tracker = CoTracker2(Frames(images), CONFIG, model)
     tracker.auxiliary = random_points(9, seed=1)  # with 8 in all, the published mask is wrong
     points = random_points(points)
@@ -94,7 +90,7 @@ def test_tracks_are_those_of_the_published_model(frames, frame, points):
 @pytest.mark.parametrize("frames", [2, 4])
 def test_a_video_of_half_a_window_is_filled_with_its_last_frame(frames):
     """The published model has no window for it."""
-    model, images, points = two_layers(), moving_texture(frames), random_points(5)
+    model, images, points = real_model("cotracker2"), moving_texture(frames), random_points(5)
     tracker = CoTracker2(Frames(images), replace(CONFIG, auxiliary="none"), model)
     positions, _ = tracker.track(points, 0, 0, frames - 1)
     filled = [*images, *(8 - frames) * [images[-1]]]
@@ -111,7 +107,7 @@ def test_a_window_updates_the_points_queried_by_its_end(monkeypatch):
         return positions.clone(), flags[..., 1]
 
     monkeypatch.setattr(Network, "window", window)
-    tracker = CoTracker2(Frames(moving_texture(40)), CONFIG, two_layers())
+    tracker = CoTracker2(Frames(moving_texture(40)), CONFIG, real_model("cotracker2"))
     tracker.auxiliary = tracker.auxiliary[:, :5]
     tracker.track(random_points(3), 20, 20, 24)  # windows begin at 8; the grids are at 13, 27
     assert updated == [5, 5, 5 + 3, 5 + 3 + 5, 5 + 3 + 5]
@@ -120,7 +116,7 @@ def test_a_window_updates_the_points_queried_by_its_end(monkeypatch):
 @pytest.mark.long
 def test_a_point_of_a_later_window_changes_no_earlier_one():
     """The published model lets it, where there are as many points as virtual tracks."""
-    tracker, tracks = CoTracker2(Frames(moving_texture(16)), CONFIG, two_layers()), []
+    tracker, tracks = CoTracker2(Frames(moving_texture(16)), CONFIG, real_model("cotracker2")), []
     for x in (10, 150):
         tracker.auxiliary = np.array([[x], [60]], np.float32)
         tracks.append(tracker._call(random_points(7), np.arange(16), 0, [12])[0])
@@ -130,7 +126,7 @@ def test_a_point_of_a_later_window_changes_no_earlier_one():
 
 @pytest.mark.long
 def test_each_frame_is_encoded_once():
-    model, encoded = two_layers(), []
+    model, encoded = real_model("cotracker2"), []
     model.fnet.register_forward_hook(lambda _, inputs, out: encoded.append(len(out)))
     tracker = CoTracker2(Frames(moving_texture(12)), replace(CONFIG, auxiliary="none"), model)
     for frame in (0, 5, 11):
@@ -144,7 +140,7 @@ def test_a_long_video_is_decoded_and_kept_only_near_the_query(monkeypatch):
     read = video.frame
     video.frame = lambda frame: decoded.append(frame) or read(frame)
     monkeypatch.setattr("lrtl.motion.trackers.cotracker.encode", lambda _, image: image[0, 0])
-    tracker = CoTracker2(video, CONFIG, two_layers())
+    tracker = CoTracker2(video, CONFIG, real_model("cotracker2"))
     assert not decoded
     for first in range(0, 380, 10):
         assert len(tracker._encoded([*range(first, first + 20)])) == 20
@@ -154,7 +150,7 @@ def test_a_long_video_is_decoded_and_kept_only_near_the_query(monkeypatch):
 
 @pytest.mark.long
 def test_float16_is_near_float32_and_its_overflow_is_no_position():
-    model, points = two_layers(), random_points(5)
+    model, points = real_model("cotracker2"), random_points(5)
     tracker = CoTracker2(Frames(moving_texture(8)), replace(CONFIG, auxiliary="none"), model)
     exact, _ = tracker.track(points, 0, 0, 7)
     tracker.use_precision("float16")
@@ -178,7 +174,7 @@ def test_the_papers_tracks_fit_a_small_card_and_copy_nothing_in_a_window(precisi
 @pytest.mark.long
 def test_an_update_with_undamped_sines_is_the_published_one():
     """The other tests damp them. From equal positions, one update cannot amplify rounding."""
-    model = with_trained_look(two_layers())
+    model = with_trained_look(real_model("cotracker2"))
     torch.nn.init.xavier_uniform_(model.updateformer.input_transform.weight)
     maps, features = torch.randn(8, 128, 24, 32), torch.randn(11, 128)
     positions, flags = 24 * torch.rand(11, 8, 2), torch.rand(11, 8, 2)
